@@ -6,13 +6,15 @@ import type { FuzzTarget } from '../../scripts/fuzz/target.ts';
 import { toHex } from '../../src/base/bytes.ts';
 import { PollAnswerCollector } from '../../src/client/reads/poll-answer-collector.ts';
 
-async function search(target: FuzzTarget, runs: number): Promise<void> {
+/** Throws the first finding whose text includes `wanted`. */
+async function search(target: FuzzTarget, runs: number, wanted = ''): Promise<void> {
   for (let run = 0; run < runs; run++) {
     const input = new Uint8Array(8).fill(run);
     const result = await runInput(target, input);
     const replay = `npm run fuzz -- --replay ${target.name}:${toHex(input)}`;
-    if ('finding' in result) throw new Error(`${result.finding.text}\n${replay}`);
-    expect(result.verdict).toMatch(/withstood \d{2,} lies/u);
+    if (!('finding' in result)) expect(result.verdict).toMatch(/withstood \d{2,} lies/u);
+    else if (result.finding.text.includes(wanted))
+      throw new Error(`${result.finding.text}\n${replay}`);
   }
 }
 
@@ -21,6 +23,7 @@ for (const target of ANSWER_TARGETS) {
 
   test(`negative control: ${target.name} finds trust in one voter`, { tags: 'long' }, async () => {
     vi.spyOn(PollAnswerCollector.prototype, 'faults', 'get').mockReturnValue(0);
-    await expect(search(target, 16)).rejects.toThrow('a false');
+    // A lie can also make a call fail, but that would not show that answers are compared.
+    await expect(search(target, 16, 'a false')).rejects.toThrow('a false');
   });
 }
