@@ -9,6 +9,7 @@ import {
   scan,
   TIMEOUT_MS,
   type Call,
+  type PeakReport,
   type Setting,
 } from './open-loop.ts';
 import { sampled } from '../../support/size.ts';
@@ -23,12 +24,16 @@ type Load = readonly [name: string, Setting, Call, inFlight: number, perSecond: 
 
 async function expectToServeThroughPeak(...[, setting, call, inFlight, perSecond]: Load) {
   const report = await (await LoadedCluster.start(setting)).peak(call, inFlight);
+  expectToHaveServed(report, perSecond);
+  expect(report.unknown).toBeLessThan(0.05);
+}
+
+function expectToHaveServed(report: PeakReport, perSecond: number) {
   expect(report.capacity).toBeGreaterThan(perSecond);
   expect(report.share).toBeGreaterThan(0.8);
   expect(report.bytes).toBeLessThan(1.2);
   expect(report.frames).toBeLessThan(2);
   expect(report.recoveryMs).toBeLessThan(TIMEOUT_MS);
-  expect(report.unknown).toBeLessThan(0.05);
   expect(report.longestMs).toBeLessThanOrEqual(TIMEOUT_MS + 2 * TICK_MS);
   expect(report.elections).toBe(0);
 }
@@ -54,9 +59,17 @@ describe('C14: at twice the capacity, most of the capacity serves calls that suc
       ['small puts at busy nodes', BUSY, put(200), 64, 100],
       ['small gets at busy nodes', BUSY, get, 64, 200],
       ['16 clients that get at busy nodes', { ...BUSY, clients: 16 }, get, 64, 70],
-      ['16 clients that put at busy nodes', { ...BUSY, clients: 16 }, put(200), 64, 20],
     ]),
   )('%s', { tags: 'long' }, expectToServeThroughPeak);
+
+  // Each client's puts fit into a small window, so all are sent, and every failure has an unknown outcome.
+  // But the batches grow with the load, so few fail.
+  test('16 clients that put at busy nodes', { tags: 'long' }, async () => {
+    const cluster = await LoadedCluster.start({ ...BUSY, clients: 16 });
+    expectToHaveServed(await cluster.peak(put(200), 64), 20);
+    const failed = cluster.ended.filter(({ error }) => error !== null);
+    expect(failed.length / cluster.ended.length).toBeLessThan(0.02);
+  });
 });
 
 test(
