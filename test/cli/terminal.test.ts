@@ -23,7 +23,7 @@ test('a value of another client reaches a terminal escaped, and a program unchan
   expect(await stage.out('export', '-k', 'alice')).toContain('\u009b8m');
 });
 
-test('escaped JSON has the same content', async () => {
+test('escaped JSON has the same content', { tags: 'long' }, async () => {
   await fc.assert(
     fc.asyncProperty(fc.string({ unit: 'binary' }), async (text) => {
       const sink = fakeSink();

@@ -24,34 +24,40 @@ describe('a node', () => {
     await expect(start('nowhere')).rejects.toMatchObject({ code: 'bad-address' });
   });
 
-  it('stops when its disk is full, reports it, unlocks its directory, and starts again once there is space', async () => {
-    const nodes = await stage.start('old');
-    const client = await stage.client('old');
-    await client.put('a', '0');
-    const full = Object.assign(new Error('IO error: No space left on device'), {
-      code: 'LEVEL_IO_ERROR',
-    });
-    // Only one disk is full at a time. The others form a quorum, so that this node has something to write.
-    let isFull = '';
-    const write = ClassicLevel.prototype.batch;
-    const batch = vi.spyOn(ClassicLevel.prototype, 'batch');
-    batch.mockImplementation(function (this: ClassicLevel) {
-      if (path.basename(path.dirname(this.location)) === isFull) throw full;
-      return write.call(this);
-    });
-    for (const [i, node] of nodes.entries()) {
-      isFull = node.id;
-      const put = client.put('a', `${i + 1}`);
-      await expect(node.failed).rejects.toMatchObject({ name: 'DiskError', code: 'disk-full' });
-      await expect(node.stopped).rejects.toMatchObject({ code: 'disk-full' });
-      await stage.stop('old', [node.id]);
-      isFull = '';
-      await stage.start('old', [node.id]);
-      await put;
-    }
-    batch.mockRestore();
-    expect((await client.get('a')).value).toEqual(new TextEncoder().encode(`${NODE_NAMES.length}`));
-  });
+  it(
+    'stops when its disk is full, reports it, unlocks its directory, and starts again once there is space',
+    { tags: 'long' },
+    async () => {
+      const nodes = await stage.start('old');
+      const client = await stage.client('old');
+      await client.put('a', '0');
+      const full = Object.assign(new Error('IO error: No space left on device'), {
+        code: 'LEVEL_IO_ERROR',
+      });
+      // Only one disk is full at a time. The others form a quorum, so that this node has something to write.
+      let isFull = '';
+      const write = ClassicLevel.prototype.batch;
+      const batch = vi.spyOn(ClassicLevel.prototype, 'batch');
+      batch.mockImplementation(function (this: ClassicLevel) {
+        if (path.basename(path.dirname(this.location)) === isFull) throw full;
+        return write.call(this);
+      });
+      for (const [i, node] of nodes.entries()) {
+        isFull = node.id;
+        const put = client.put('a', `${i + 1}`);
+        await expect(node.failed).rejects.toMatchObject({ name: 'DiskError', code: 'disk-full' });
+        await expect(node.stopped).rejects.toMatchObject({ code: 'disk-full' });
+        await stage.stop('old', [node.id]);
+        isFull = '';
+        await stage.start('old', [node.id]);
+        await put;
+      }
+      batch.mockRestore();
+      expect((await client.get('a')).value).toEqual(
+        new TextEncoder().encode(`${NODE_NAMES.length}`),
+      );
+    },
+  );
 });
 
 describe('the error of a stopped node', () => {

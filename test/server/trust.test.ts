@@ -88,22 +88,26 @@ test('L1: a node with TLS only does not start among nodes without TLS', async ()
   await start('node1');
 });
 
-test('L1: the client of a node with --plain reaches nodes with TLS only, and nodes without TLS', async () => {
-  await init('--tls', '--service', 'etcd');
-  await Promise.all(NODES.map((id) => start(id, undefined, true)));
-  const reached = async (): Promise<readonly string[]> => {
-    await using client = (await nodes.get('node4')?.client()) as TangaroaClient;
-    const reports = await client.statusAll({ timeoutMs: 10_000 });
-    return reports.flatMap(({ node, ok }) => (ok ? [node] : []));
-  };
-  await start('node1');
-  await start('node2');
-  expect(await reached()).toEqual(NODES);
-  rmSync(path.join(cwd, 'c', 'node1', 'tls'), { recursive: true });
-  await start('node2', undefined, true);
-  await start('node1');
-  expect(await reached()).toEqual(NODES);
-});
+test(
+  'L1: the client of a node with --plain reaches nodes with TLS only, and nodes without TLS',
+  { tags: 'long' },
+  async () => {
+    await init('--tls', '--service', 'etcd');
+    await Promise.all(NODES.map((id) => start(id, undefined, true)));
+    const reached = async (): Promise<readonly string[]> => {
+      await using client = (await nodes.get('node4')?.client()) as TangaroaClient;
+      const reports = await client.statusAll({ timeoutMs: 10_000 });
+      return reports.flatMap(({ node, ok }) => (ok ? [node] : []));
+    };
+    await start('node1');
+    await start('node2');
+    expect(await reached()).toEqual(NODES);
+    rmSync(path.join(cwd, 'c', 'node1', 'tls'), { recursive: true });
+    await start('node2', undefined, true);
+    await start('node1');
+    expect(await reached()).toEqual(NODES);
+  },
+);
 
 test('L1: after the root was replaced, the client of a node shows no certificate of the old one', async () => {
   await init('--tls', '--service', 'etcd');

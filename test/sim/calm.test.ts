@@ -106,11 +106,15 @@ test('negative control: a calm seed fails if its leader crashes', async () => {
   await expect(running).rejects.toMatchObject({ checker: 'calm' });
 });
 
-test('negative control: a calm seed fails if entries are not metered', async () => {
-  vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
-  const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true });
-  await expect(running).rejects.toThrow('calm: one entry or query stalls');
-});
+test(
+  'negative control: a calm seed fails if entries are not metered',
+  { tags: 'long' },
+  async () => {
+    vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
+    const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true });
+    await expect(running).rejects.toThrow('calm: one entry or query stalls');
+  },
+);
 
 test(
   'a violation that a node catches fails the seed, even in its directed ending',

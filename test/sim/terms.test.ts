@@ -24,7 +24,7 @@ test('the search extends only the schedules that reach a new state, and each has
   expect(parseSchedule('vote/commit')).toBeNull();
 });
 
-test('a schedule repeats frame for frame', async () => {
+test('a schedule repeats frame for frame', { tags: 'long' }, async () => {
   const text = 'accept/prepare,vote/accept/midway,commit/deaf';
   const run = () => runSeed(1, NODE_RUNTIME, withSchedule(text));
   expect(await run()).toEqual(await run());
@@ -38,8 +38,12 @@ test('N2: a twin that leads makes the minority switch chains', async () => {
   expect(faults['switches of chains']).toBeGreaterThan(0);
 });
 
-test('V1: a node need not remember what a twin said before the node installed a snapshot', async () => {
-  const schedule = withSchedule('accept/prepare,commit/vote/midway');
-  const { tallies } = await runSeed(201, NODE_RUNTIME, schedule);
-  expect(tallies['states fetched']).toBeGreaterThan(0);
-});
+test(
+  'V1: a node need not remember what a twin said before the node installed a snapshot',
+  { tags: 'long' },
+  async () => {
+    const schedule = withSchedule('accept/prepare,commit/vote/midway');
+    const { tallies } = await runSeed(201, NODE_RUNTIME, schedule);
+    expect(tallies['states fetched']).toBeGreaterThan(0);
+  },
+);
