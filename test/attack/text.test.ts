@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { htmlReport } from '../../scripts/attack/report/page.ts';
 import { textReport } from '../../scripts/attack/report/text.ts';
 import {
   formatEvidenceHolders,
@@ -260,5 +261,26 @@ test('a fork that stops all nodes is reported once', () => {
   ]);
   expect(textReport(report, { verbose: true })).toContain(
     'node4: this node halted (forked): index 2',
+  );
+});
+
+test('an attack on an overloaded machine is "not judged", unless something else went wrong', () => {
+  const busy = makeRound({
+    honest: [...makeRound().honest.slice(0, -1), { node: 'node4', view: null }],
+    load: { ...load(), service: { ...load().service, stalledShare: 0.9 } },
+  });
+  const unjudged = makeAttackResult(FOLLOWER_ATTACK, [busy]);
+  const alone = makeLabReport([unjudged]);
+  expect(textReport(alone)).toContain('\nnuisance: not judged\n');
+  expect(textReport(alone, { table: true })).not.toContain('failed');
+  expect(htmlReport([alone])).toContain('>not judged<');
+  expect(htmlReport([alone])).not.toContain('>failed<');
+  expect(unjudged.verdict).toBe('failed');
+
+  const failures = [{ seed: 43, message: 'no quorum' }];
+  const failed = makeAttackResult(FOLLOWER_ATTACK, [busy], { failures });
+  const broken = makeAttackResult(LEADER_ATTACK, [busy, lost]);
+  expect(textReport(makeLabReport([unjudged, failed, broken]))).toContain(
+    '\n1 broken, 1 failed, 1 not judged\n',
   );
 });

@@ -3,12 +3,13 @@ import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
 import { controlledMemberCount, attackScriptOf, type LabAttack } from '../attack.ts';
 import { THROUGHPUT_BIN_MS } from '../load/figures.ts';
-import type {
-  RoundFailure,
-  RoundMedians,
-  AttackResult,
-  RoundResult,
-  AttackVerdict,
+import {
+  NOT_JUDGED,
+  type RoundFailure,
+  type RoundMedians,
+  type AttackResult,
+  type RoundResult,
+  type AttackVerdict,
 } from '../result.ts';
 import { assessRound, overloadOf } from './judge.ts';
 import type { RoundMeasurements } from './round.ts';
@@ -41,8 +42,10 @@ export function summarizeAttack(played: AttackRounds): AttackResult {
   const cannotTell = [
     ...failures.map(({ seed, message }) => `the round with seed ${seed}: ${message}`),
     ...idleness(attack, played.rounds, rounds),
-    ...rounds.flatMap(({ unjudged = [] }) => unjudged).map((text) => `not judged: ${text}`),
-    ...(overload === undefined ? [] : slowed.map((text) => `not judged: ${text}, but ${overload}`)),
+    ...rounds.flatMap(({ unjudged = [] }) => unjudged).map((text) => `${NOT_JUDGED}: ${text}`),
+    ...(overload === undefined
+      ? []
+      : slowed.map((text) => `${NOT_JUDGED}: ${text}, but ${overload}`)),
   ];
   const { name, group, by, tries, holds } = attack;
   const script = attackScriptOf(attack);

@@ -41,12 +41,12 @@ const BY: Readonly<Record<AttackResult['attack']['by'], string>> = {
 };
 
 function outcome({ protocol, options, result }: AttackCardData['outcomes'][number]): Markup {
-  const { verdict, reasons, rounds, isPromised } = result;
+  const { reasons, rounds, isPromised } = result;
   const unguaranteed = isPromised
     ? []
     : [element('span', { class: 'by' }, 'nothing is guaranteed here')];
   return element('div', { class: 'outcome' }, [
-    element('h4', {}, [protocolLabel(protocol), verdictBadge(verdict), ...unguaranteed]),
+    element('h4', {}, [protocolLabel(protocol), verdictBadge(result), ...unguaranteed]),
     ...(reasons.length === 0
       ? []
       : [

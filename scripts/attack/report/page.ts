@@ -100,6 +100,6 @@ function summaryRows({ attack, outcomes }: AttackCardData, isBeside: boolean) {
     at === 0 ? element('a', { href: `#${attack.name}` }, attack.name) : '',
     isBeside ? protocolLabel(protocol) : attack.by,
     ...RESULT_COLUMNS.map(({ of }) => of(result)),
-    verdictBadge(result.verdict),
+    verdictBadge(result),
   ]);
 }

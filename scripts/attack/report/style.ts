@@ -1,9 +1,9 @@
 /** The styles of the lab's page, in addition to those that all pages share. */
 import { element, type Markup } from '../../lib/html/svg.ts';
-import type { AttackVerdict } from '../result.ts';
+import { verdictLabel, type AttackResult } from '../result.ts';
 
-export function verdictBadge(verdict: AttackVerdict): Markup {
-  return element('span', { class: `verdict ${verdict}` }, verdict);
+export function verdictBadge(result: AttackResult): Markup {
+  return element('span', { class: `verdict ${result.verdict}` }, verdictLabel(result));
 }
 
 export const LAB_REPORT_CSS = `main{max-width:1000px}

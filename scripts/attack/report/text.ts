@@ -2,7 +2,7 @@
 import { formatHostInfo } from '../../lib/host/info.ts';
 import { formatTable, wrapText } from '../../lib/text/table.ts';
 import type { ReportOutputOptions } from '../arguments.ts';
-import type { LabReport, AttackResult } from '../result.ts';
+import { verdictLabel, type LabReport, type AttackResult } from '../result.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatReproduceCommand, formatRunCommand } from './command.ts';
 import { verboseRoundLines } from './details.ts';
@@ -78,16 +78,21 @@ function resultTable(results: readonly AttackResult[]): string {
 }
 
 function rowOf(result: AttackResult): readonly string[] {
-  const { attack, verdict } = result;
-  return [`  ${attack.name}`, attack.by, ...RESULT_COLUMNS.map(({ of }) => of(result)), verdict];
+  const { attack } = result;
+  return [
+    `  ${attack.name}`,
+    attack.by,
+    ...RESULT_COLUMNS.map(({ of }) => of(result)),
+    verdictLabel(result),
+  ];
 }
 
 /** The sentences about everything that did not hold, and the command that reproduces it. */
 function reasonLines({ options }: LabReport, result: AttackResult): readonly string[] {
-  const { attack, verdict, reasons } = result;
+  const { attack, reasons } = result;
   if (reasons.length === 0) return [];
   return [
-    `${attack.name}: ${verdict}\n`,
+    `${attack.name}: ${verdictLabel(result)}\n`,
     ...reasons.map((reason) => paragraph(reason, '  ')),
     `  again: ${formatReproduceCommand(options, result)}\n`,
     '\n',

@@ -3,7 +3,13 @@ import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
 import type { AttackGroup } from '../attack.ts';
 import { ATTACK_TOLERANCES } from '../lab/targets.ts';
-import { ATTACK_VERDICTS, type LabReport, type AttackResult } from '../result.ts';
+import {
+  ATTACK_VERDICTS,
+  NOT_JUDGED,
+  verdictLabel,
+  type LabReport,
+  type AttackResult,
+} from '../result.ts';
 
 const NONE = '–';
 
@@ -111,10 +117,12 @@ export function describeMissingGuarantees({ options, results }: LabReport): stri
 
 /** The number of results with each verdict, such as `36 held, 1 broken`. */
 export function formatVerdictCounts(results: readonly AttackResult[]): string {
-  const parts = ATTACK_VERDICTS.map((verdict) => {
-    const count = results.filter((result) => result.verdict === verdict).length;
-    return count === 0 ? '' : `${count} ${verdict}`;
-  }).filter((part) => part !== '');
+  const parts = [...ATTACK_VERDICTS, NOT_JUDGED]
+    .map((verdict) => {
+      const count = results.filter((result) => verdictLabel(result) === verdict).length;
+      return count === 0 ? '' : `${count} ${verdict}`;
+    })
+    .filter((part) => part !== '');
   return parts.length === 0 ? 'no attack was run' : parts.join(', ');
 }
 
