@@ -63,7 +63,7 @@ describe('numbers', () => {
   });
 });
 
-describe('Writer.passing', () => {
+describe('ByteWriter.withShared', () => {
   const lengthOf = (size: number): number =>
     ByteWriter.withShared(
       (writer) => writer.raw(new Uint8Array(size).fill(7)),
