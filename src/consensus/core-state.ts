@@ -13,7 +13,7 @@ import type {
 } from './core.ts';
 import type { RecoveredState, StoreRecord } from './model/record.ts';
 import type { Configuration } from './model/configuration.ts';
-import type { LogIndex, NodeId, Term } from './model/ids.ts';
+import type { LogIndex, NodeId, Term, Recipient } from './model/ids.ts';
 import type { PeerMessage } from './model/message.ts';
 import { RequestPool } from './pool/pool.ts';
 import { BatchScheduler } from './pool/batches.ts';
@@ -122,7 +122,7 @@ export function emitStoreEffect<M>(
  */
 export function emitSendEffect<M>(
   s: CoreState<M>,
-  to: NodeId | 'all',
+  to: Recipient,
   message: M,
   after: DiskWriteTicket | null = null,
   except?: readonly NodeId[],

@@ -10,7 +10,12 @@ import { expect, test } from 'vitest';
 import { addStandbys } from '../../scripts/attack/lab/standbys.ts';
 import type { EvidenceReport } from '../../src/client/admin/evidence.ts';
 import type { Effect } from '../../src/consensus/core.ts';
-import type { Hash, LogIndex, AppendEntriesSequence } from '../../src/consensus/model/ids.ts';
+import {
+  ALL_PEERS,
+  type Hash,
+  type LogIndex,
+  type AppendEntriesSequence,
+} from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ConsensusProtocol } from '../../src/replica/protocol.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
@@ -30,7 +35,12 @@ type Heard = Extract<Effect, { type: 'send' }>;
 function equivocator(honest: ConsensusProtocol<PeerMessage>): ConsensusProtocol<PeerMessage> {
   const { core, signer } = honest;
   let saidMs = 0;
-  const say = (message: PeerMessage): Heard => ({ type: 'send', to: 'all', message, after: null });
+  const say = (message: PeerMessage): Heard => ({
+    type: 'send',
+    to: ALL_PEERS,
+    message,
+    after: null,
+  });
   const contradict = (digit: string, sequence: number): Heard => {
     const { epoch, term, role, committed } = core.status();
     const head = { index: 4_000 as LogIndex, hash: digit.repeat(64) as Hash };

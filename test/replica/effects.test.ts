@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
-import type { LogIndex } from '../../src/consensus/model/ids.ts';
+import { ALL_PEERS, isNodeId, type LogIndex, type NodeId } from '../../src/consensus/model/ids.ts';
 import { certificateOf, chainOf } from '../../scripts/lib/fixtures/crypto.ts';
 import { serveProofOf } from './peers/fetch-log.ts';
 import {
@@ -81,8 +81,14 @@ describe('N3: a message is sent once everything that it promises is durable', ()
     expect(sentBy(rig).slice(4)).toEqual([16]);
   });
 
-  test('`all` means every other voter, with the same bytes', async ({ rig }) => {
-    await rig.wants(send(1, null, 'all'));
+  test('a message to a node named `all` reaches no other node', async ({ rig }) => {
+    await rig.wants(send(1, null, 'all' as NodeId));
+    expect(rig.links.toPeers.map(({ to }) => to)).toEqual(['all']);
+    expect(isNodeId(ALL_PEERS)).toBe(false);
+  });
+
+  test('a broadcast reaches every other voter, with the same bytes', async ({ rig }) => {
+    await rig.wants(send(1, null, ALL_PEERS));
     expect(rig.links.toPeers.map(({ to }) => to)).toEqual([second, third, fourth]);
     expect(new Set(rig.links.toPeers.map(({ frame }) => frame)).size).toBe(1);
   });

@@ -5,7 +5,12 @@
 import type { Core, Effect, PeerActivity, ClockReadings } from '../../../src/consensus/core.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
-import type { Hash, NodeId } from '../../../src/consensus/model/ids.ts';
+import {
+  ALL_PEERS,
+  type Hash,
+  type NodeId,
+  type Recipient,
+} from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
@@ -125,10 +130,10 @@ export abstract class CoreHarness<
 
   // Messages.
 
-  post(from: NodeId, to: NodeId | 'all', message: M, except: readonly NodeId[] = []): void {
+  post(from: NodeId, to: Recipient, message: M, except: readonly NodeId[] = []): void {
     const { ids } = this;
-    if (to !== 'all' && !ids.includes(to)) throw new Error(`${from} sends to ${to}`);
-    for (const id of to === 'all' ? ids : [to]) {
+    if (to !== ALL_PEERS && !ids.includes(to)) throw new Error(`${from} sends to ${to}`);
+    for (const id of to === ALL_PEERS ? ids : [to]) {
       if (id === from || except.includes(id)) continue;
       const sent = { from, to: id, message };
       this.history.push(sent);

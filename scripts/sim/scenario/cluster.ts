@@ -5,7 +5,7 @@
 import { assert } from '../../../src/base/assert.ts';
 import type { Effect } from '../../../src/consensus/core.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
-import type { Epoch, Hash, NodeId, Term } from '../../../src/consensus/model/ids.ts';
+import type { Epoch, Hash, NodeId, Term, Recipient } from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { RecoveredState, StoreRecord } from '../../../src/consensus/model/record.ts';
 import { InvariantViolation } from '../simulator/checkers/checker.ts';
@@ -26,7 +26,7 @@ const PATIENCE_MS = 60_000;
 export interface ScenarioEvent {
   readonly who: NodeId | null;
   /** The receiver of a message. */
-  readonly to?: NodeId | 'all';
+  readonly to?: Recipient;
   readonly what: string;
 }
 
@@ -161,7 +161,7 @@ export class ScenarioCluster extends SigningCoreHarness {
 
   override post(
     from: NodeId,
-    to: NodeId | 'all',
+    to: Recipient,
     message: PeerMessage,
     except?: readonly NodeId[],
   ): void {

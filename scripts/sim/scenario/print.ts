@@ -10,6 +10,7 @@ import type {
 import type { TestNode } from '../../lib/cores/node.ts';
 import type { ScenarioRegistry } from './registry.ts';
 import type { ScenarioEvent } from './cluster.ts';
+import { ALL_PEERS } from '../../../src/consensus/model/ids.ts';
 
 export function describeMessage(message: PeerMessage, book: ScenarioRegistry): string {
   switch (message.kind) {
@@ -105,7 +106,7 @@ export function groupEvents(events: readonly ScenarioEvent[]): readonly string[]
     const { who, to, what } = events[i] as ScenarioEvent;
     const names: string[] = [];
     for (; events[i]?.what === what && events[i]?.to === to; i++) names.push(events[i]?.who ?? '');
-    const arrow = to === undefined ? '' : ` → ${to}`;
+    const arrow = to === undefined ? '' : ` → ${to === ALL_PEERS ? 'all' : to}`;
     lines.push(who === null ? what : `${names.join(' ')}${arrow}: ${what}`);
   }
   return lines;

@@ -9,7 +9,12 @@ import {
   type CommitCertificate,
 } from '../../../src/consensus/model/certificate.ts';
 import { positionOf, type EntryContent, type Entry } from '../../../src/consensus/model/entry.ts';
-import type { NodeId, AppendEntriesSequence, Term } from '../../../src/consensus/model/ids.ts';
+import {
+  ALL_PEERS,
+  type NodeId,
+  type AppendEntriesSequence,
+  type Term,
+} from '../../../src/consensus/model/ids.ts';
 import type { PeerMessage, TermProof } from '../../../src/consensus/model/message.ts';
 import { NO_POSITION, type Position } from '../../../src/consensus/model/position.ts';
 import { SUSPECT_REASONS } from '../../../src/consensus/model/statement.ts';
@@ -306,7 +311,7 @@ function make(
 }
 
 function send(world: ScenarioCluster, from: NodeId, to: NodeSelection, message: PeerMessage): void {
-  if (to === 'all') world.post(from, 'all', message);
+  if (to === 'all') world.post(from, ALL_PEERS, message);
   else for (const id of to) world.post(from, id, message);
 }
 

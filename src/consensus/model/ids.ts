@@ -26,6 +26,10 @@ export type HashFunction = (bytes: Uint8Array) => Hash;
 
 export const ZERO_HASH: Hash = '0'.repeat(64) as Hash;
 
+/** Addresses a message to every peer. No node can have this name. */
+export const ALL_PEERS = '*';
+export type Recipient = NodeId | typeof ALL_PEERS;
+
 const NODE_ID = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/u;
 
 export function isNodeId(text: string): text is NodeId {

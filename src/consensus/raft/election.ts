@@ -1,6 +1,6 @@
 /** Elections (section 5.2), with a pre-vote (dissertation 9.6). No node votes while it has a live leader (4.2.3). */
 import { isQuorum, crashOnlyFaultModel } from '../model/quorum.ts';
-import type { NodeId, Term } from '../model/ids.ts';
+import { ALL_PEERS, type NodeId, type Term } from '../model/ids.ts';
 import { becomeLeader } from './leader.ts';
 import type { IndexAndTerm, RaftRequestVote, RaftTransferLeadership, RaftVote } from './message.ts';
 import { resetElectionTimer, type CandidacyState, type RaftState } from './state.ts';
@@ -41,7 +41,7 @@ function requestVotes(
     last: { index, term: lastTerm },
   };
   s.role = { type: 'candidate', request, granted: new Set() };
-  emitSendEffect(s, 'all', request, s.termTicket);
+  emitSendEffect(s, ALL_PEERS, request, s.termTicket);
 }
 
 /** Proceeds once a majority has granted the pre-vote or the vote. The candidate's own vote must be durable first. */

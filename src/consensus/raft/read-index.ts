@@ -7,7 +7,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { emitSendEffect } from '../core-state.ts';
-import type { LogIndex, NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex, type NodeId } from '../model/ids.ts';
 import { crashOnlyFaultModel, highestValueOfQuorum, isQuorum } from '../model/quorum.ts';
 import type { RaftConfirmLeader, RaftConfirmLeaderResponse } from './message.ts';
 import type { LeadershipState, RaftState } from './state.ts';
@@ -35,7 +35,7 @@ export function onReadIndex(s: RaftState, from: NodeId, id: number): void {
   const round = ++role.readRound;
   role.reads.set(from, { id, round, index: readIndexOf(s, role) });
   const message = { kind: 'confirm-leader', term, round } as const;
-  if (s.peers.every((peer) => peers.includes(peer))) emitSendEffect(s, 'all', message);
+  if (s.peers.every((peer) => peers.includes(peer))) emitSendEffect(s, ALL_PEERS, message);
   else for (const peer of peers) emitSendEffect(s, peer, message);
 }
 

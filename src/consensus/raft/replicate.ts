@@ -1,7 +1,7 @@
 /** A leader's messages: entries from each follower's nextIndex, and heartbeats. Equal messages are encoded once. */
 import { assert } from '../../base/assert.ts';
 import type { Entry } from '../model/entry.ts';
-import type { LogIndex, NodeId, Term } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex, type NodeId, type Term } from '../model/ids.ts';
 import { entryIdOf, type RaftLog, type RaftEntryId } from './log.ts';
 import type { IndexAndTerm, RaftAppendEntries, RaftAppendEntriesResponse } from './message.ts';
 import type { FollowerProgress } from './progress.ts';
@@ -70,7 +70,7 @@ function sendAppend(
     entries,
     committed: s.commitIndex,
   };
-  if (peers.length === s.peers.length) emitSendEffect(s, 'all', message, s.termTicket);
+  if (peers.length === s.peers.length) emitSendEffect(s, ALL_PEERS, message, s.termTicket);
   else for (const peer of peers) emitSendEffect(s, peer, message, s.termTicket);
   for (const peer of peers) {
     const progress = role.followers.get(peer) as FollowerProgress;

@@ -1,6 +1,6 @@
 /** AppendEntriesResponse: reports what this node durably holds of the leader's log, and counts such reports. */
 import { measureEntries } from '../model/entry.ts';
-import type { LogIndex, NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex, type NodeId } from '../model/ids.ts';
 import type { Position } from '../model/position.ts';
 import { crashOnlyFaultModel, highestValueOfQuorum } from '../model/quorum.ts';
 import type { RaftEntryId } from './log.ts';
@@ -23,7 +23,7 @@ export function sendResponseIfDue(s: RaftState): void {
   s.responded = Math.max(s.responded, last.index) as LogIndex;
   const matched: Position = { index: last.index, hash: last.hash };
   noteMatched(s, s.self, matched);
-  const to = s.responses === 'all' ? 'all' : s.leader;
+  const to = s.responses === 'all' ? ALL_PEERS : s.leader;
   if (to === null || to === s.self) return;
   const { term } = s;
   emitSendEffect(

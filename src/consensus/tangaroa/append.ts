@@ -5,7 +5,7 @@
 import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
-import type { LogIndex, NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex, type NodeId } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model/statement.ts';
 import { NO_POSITION, samePosition, type Position } from '../model/position.ts';
@@ -89,7 +89,7 @@ export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void
   const idleMs = s.now.monotonicMs - Math.max(s.committedAtMs, s.leader.answeredAtMs);
   if (isStuck || isLeaderBehind || idleMs >= IDLE_REPEAT_MS) {
     s.leader.answeredAtMs = s.now.monotonicMs;
-    resendLastResponse(s, 'all');
+    resendLastResponse(s, ALL_PEERS);
   }
   s.leader.headAtHeartbeat = s.leader.statement?.statement.head.index ?? (0 as LogIndex);
 }
@@ -167,7 +167,7 @@ function sendResponse(s: TangaroaState, waiting: VotersAwaitingCommit): void {
   s.acceptance.isHeld = waiting !== 'all';
   if (waiting === 'all') {
     s.acceptance.ticksHeld = 0;
-    resendLastResponse(s, 'all');
+    resendLastResponse(s, ALL_PEERS);
   } else for (const node of waiting) if (node !== s.self) resendLastResponse(s, node);
 }
 

@@ -7,7 +7,7 @@ import {
 } from '../model/change.ts';
 import type { EntryContent } from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
-import type { NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type NodeId, type Recipient } from '../model/ids.ts';
 import { compareBySigner } from '../model/certificate.ts';
 import type { ForwardChangeMessage, ReadyToVoteMessage } from '../model/message.ts';
 import { isQuorum } from '../model/quorum.ts';
@@ -94,7 +94,7 @@ function mustSendReady({
  * G7: sends a Ready, which reports this node's commit index, and also serves as a request for later entries. Called
  * once per heartbeat interval.
  */
-export function sendReadyToVote(s: TangaroaState, to: NodeId | 'all' = 'all'): void {
+export function sendReadyToVote(s: TangaroaState, to: Recipient = ALL_PEERS): void {
   if (!mustSendReady(s)) return;
   const { target, voters } = s.configuration;
   const linked = (target ?? voters).filter((id) => id === s.self || isRecentlyActive(s, id));

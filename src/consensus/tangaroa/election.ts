@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts';
 import { electionBaseOf, compareBySigner, type ElectionBase } from '../model/certificate.ts';
 import type { VoteBundle } from '../model/entry.ts';
-import type { NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type NodeId } from '../model/ids.ts';
 import type { RequestVote, VoteRefusal } from '../model/message.ts';
 import { compareCertificateRanks } from '../model/position.ts';
 import { isQuorum } from '../model/quorum.ts';
@@ -41,7 +41,7 @@ export function campaign(s: TangaroaState): boolean {
     suspicion: role.request?.suspicion ?? suspicionOf(s),
   };
   // E6: the term and the base are durable before anything is sent in the term.
-  emitSendEffect(s, 'all', role.request, s.ticket);
+  emitSendEffect(s, ALL_PEERS, role.request, s.ticket);
   countVote(s, signVote(s, names));
   return true;
 }

@@ -9,7 +9,7 @@ import {
   type Entry,
   type VoteBundle,
 } from '../model/entry.ts';
-import type { LogIndex, AppendEntriesSequence } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex, type AppendEntriesSequence } from '../model/ids.ts';
 import type { AppendEntries } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
 import { batchOf, markRequestsOrdered, takeNextBatch, createNextEntry } from '../requests.ts';
@@ -94,7 +94,7 @@ function append(s: TangaroaState, role: LeadershipState, entries: readonly Entry
   // F8: the message replaces a heartbeat only if all linked peers get it.
   if (skipped.every((peer) => s.activity.get(peer)?.connected === false))
     role.lastAppendMs = s.now.monotonicMs;
-  emitSendEffect(s, 'all', message, s.termTicket, skipped);
+  emitSendEffect(s, ALL_PEERS, message, s.termTicket, skipped);
   return message;
 }
 
@@ -158,7 +158,7 @@ export function sendHeartbeatIfDue(s: TangaroaState): void {
   // M3: the leader repeats the term's first entry, which proves its election, until that entry has committed.
   const opening = role.termAppend?.signed.statement.head.index ?? (0 as LogIndex);
   if (opening <= s.chain.committed.index) role.termAppend = null;
-  if (role.termAppend !== null) emitSendEffect(s, 'all', role.termAppend, s.termTicket);
+  if (role.termAppend !== null) emitSendEffect(s, ALL_PEERS, role.termAppend, s.termTicket);
   append(s, role, []);
   answerHeartbeat(s, false);
 }

@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { REDIAL_BACKOFF } from '../../base/redial.ts';
 import { compareBySigner } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
-import type { NodeId, Term } from '../model/ids.ts';
+import { ALL_PEERS, type NodeId, type Term } from '../model/ids.ts';
 import type { SuspectMessage, TransferLeadership } from '../model/message.ts';
 import { highestValueOfBlockingSet, isBlockingSet } from '../model/quorum.ts';
 import type { SuspectReason } from '../model/statement.ts';
@@ -40,7 +40,7 @@ export function suspectLeader(s: TangaroaState, wanted: Term, reason: SuspectRea
   s.suspects.set(s.self, message);
   s.suspectsChanged = true;
   // The certificate in the message must be durable before the message is sent.
-  emitSendEffect(s, 'all', message, s.ticket);
+  emitSendEffect(s, ALL_PEERS, message, s.ticket);
   // Logs no warning in a new cluster. Its nodes start one after the other, so the first leader is often not running
   // yet.
   const isNew = s.chain.committed.index <= 1 && (reason === 'silent' || reason === 'joined');
@@ -136,7 +136,7 @@ export function resignTerm(s: TangaroaState): void {
   if (wanted > limits.termMax) return;
   const statement = { kind: 'transfer-leadership', epoch: s.epoch, term: s.term, wanted } as const;
   s.transfer = { kind: 'transfer-leadership', signed: s.deps.sign(statement) };
-  emitSendEffect(s, 'all', s.transfer, s.termTicket);
+  emitSendEffect(s, ALL_PEERS, s.transfer, s.termTicket);
   suspectLeader(s, wanted, 'resigned');
 }
 

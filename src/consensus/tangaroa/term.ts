@@ -3,7 +3,7 @@ import { limits } from '../../base/limits.ts';
 import { assert } from '../../base/assert.ts';
 import { certificateRankOf, type Certificate } from '../model/certificate.ts';
 import type { Entry, VoteBundle } from '../model/entry.ts';
-import type { NodeId, Term } from '../model/ids.ts';
+import type { NodeId, Term, Recipient } from '../model/ids.ts';
 import type { AppendEntriesResponse, PeerMessage, TermProof } from '../model/message.ts';
 import { faultsTolerated, highestValueOfQuorum } from '../model/quorum.ts';
 import {
@@ -230,7 +230,7 @@ export function sendTermProof(s: TangaroaState, peer: NodeId): void {
 }
 
 /** M3: sends the newest Response again, unchanged, if there is one. */
-export function resendLastResponse(s: TangaroaState, to: NodeId | 'all'): void {
+export function resendLastResponse(s: TangaroaState, to: Recipient): void {
   const { response } = s.acceptance;
   if (response !== null) emitSendEffect(s, to, response, s.termTicket);
 }

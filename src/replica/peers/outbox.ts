@@ -1,7 +1,7 @@
 /** Sends messages to peers. A message that vouches for stored data is held until that data is durable (N3). */
 import { limits } from '../../base/limits.ts';
 import type { Effect, DiskWriteTicket } from '../../consensus/core.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import { ALL_PEERS, type NodeId } from '../../consensus/model/ids.ts';
 import type { PeerMessageCodec } from '../protocol.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 
@@ -75,7 +75,7 @@ export class PeerOutbox<M> {
     if (!this.#isOpen) return;
     const { links, counters, wire } = this.#deps;
     const frame = wire.encode(message);
-    const peers = to === 'all' ? this.#broadcastPeers : [to];
+    const peers = to === ALL_PEERS ? this.#broadcastPeers : [to];
     for (const peer of peers)
       if (except?.includes(peer) !== true && links.sendToPeer(peer, frame)) counters.framesOut++;
   }

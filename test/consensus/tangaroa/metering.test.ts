@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { MeteringStage } from '../../../src/consensus/core.ts';
 import { TangaroaTestCluster, idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import { ALL_PEERS } from '../../../src/consensus/model/ids.ts';
 
 /** A cluster that n1 leads, with the stage of each node. */
 function clusterWith(...stages: readonly MeteringStage[]): TangaroaTestCluster {
@@ -61,7 +62,7 @@ test.for([
     const cluster = clusterWith('off', stage, stage, stage);
     cluster.run(2_000);
     const statement = { kind: 'transfer-leadership', epoch: 0, term: 1, wanted: 3 } as never;
-    cluster.post(idOf(1), 'all', {
+    cluster.post(idOf(1), ALL_PEERS, {
       kind: 'transfer-leadership',
       signed: signAs(idOf(1), statement),
     });

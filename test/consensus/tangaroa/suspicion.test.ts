@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { Effect } from '../../../src/consensus/core.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import type { NodeId, Term } from '../../../src/consensus/model/ids.ts';
+import { ALL_PEERS, type NodeId, type Term } from '../../../src/consensus/model/ids.ts';
 import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import type { PeerMessage } from '../../../src/consensus/model/message.ts';
 import {
@@ -370,7 +370,7 @@ test('S3: a traitor cannot end all terms of honest leaders by serving one honest
     const served = cluster.node(3).applied.at(-1)?.header.term === term;
     if (term === left || (isOwn && !served)) return;
     left = term;
-    if (isOwn) cluster.post(traitor, 'all', transfer(traitor, term, term + 1));
-    cluster.post(traitor, 'all', puppets.suspect(4, term + 1));
+    if (isOwn) cluster.post(traitor, ALL_PEERS, transfer(traitor, term, term + 1));
+    cluster.post(traitor, ALL_PEERS, puppets.suspect(4, term + 1));
   });
 });

@@ -1,6 +1,6 @@
 /** L1: tests that a removed node learns of its removal, and can read nothing more of the log. */
 import { expect, test } from 'vitest';
-import type { LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
+import { ALL_PEERS, type LogIndex, type NodeId } from '../../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../../src/crypto/epochs.ts';
 import type { FetchRequest } from '../../../src/replica/peers/fetch-answer.ts';
 import {
@@ -18,7 +18,7 @@ test('messages for all go only to nodes that this or a later epoch lists', async
   for (const isListed of [true, false]) {
     const rig = new HostFixture(undefined, undefined, () => isListed);
     rig.host.peerConnected(removed);
-    await rig.wants(send(1, null, 'all'));
+    await rig.wants(send(1, null, ALL_PEERS));
     const heard = rig.links.sent.map(({ to }) => to);
     expect(heard).toContain(second);
     expect(heard.includes(removed)).toBe(isListed);
