@@ -20,11 +20,3 @@ export function evadesMetering({ metering }: TangaroaState, entries: readonly En
   if (metering === 'off' || metering === 'allowed') return false;
   return entries.some(({ content }) => content.kind === 'batch' && content.isMetered !== true);
 }
-
-/**
- * Whether a voter waits for the first metered batch. It then ignores a leader's choice of successor (S1), or two faulty
- * leaders could take turns before either is overdue.
- */
-export function awaitsMetering({ metering }: TangaroaState): boolean {
-  return metering === 'allowed' || metering === 'overdue';
-}

@@ -17,7 +17,6 @@ import {
 import { emitLogEffect, emitSendEffect } from '../core-state.ts';
 import { isLeaderSlow, quorumRoundTripMs } from './slow-leader.ts';
 import { designatedLeader, applyTermProof, sendTermProof } from './term.ts';
-import { awaitsMetering } from './metering.ts';
 
 /** The round trips that a new link takes: TCP, TLS, WebSocket and the handshake (L1). */
 const DIAL_ROUND_TRIPS = 5;
@@ -107,23 +106,15 @@ export function enterRequestedTerm(s: TangaroaState): boolean {
 }
 
 /**
- * S1: handles the leader's resignation. If the leader names the next term, this voter asks for that term at once. If
- * the leader names a later term, to choose its successor, the voter follows only if it has been in this term for a
- * request timeout and nothing is overdue.
+ * S1: handles the leader's resignation, which may only ask for the next term. If leaders could choose their successors,
+ * two faulty ones would take turns.
  */
 export function onTransferLeadership(
   s: TangaroaState,
   message: Verified<TransferLeadership>,
 ): void {
   const { wanted } = message.signed.statement;
-  if (wanted === s.term + 1) return suspectLeader(s, wanted, 'resigned');
-  if (wanted <= s.term || wanted >= s.term + s.leaderOrder.length) return;
-  if (awaitsMetering(s)) return;
-  const stableMs = timeoutWithBackoff(s, s.configuration.parameters.requestTimeoutMs);
-  const isStable = s.now.monotonicMs - s.enteredAtMs >= stableMs && overdueSinceMs(s) === null;
-  // S5: the leader must also have no accumulated delay. Otherwise two slow leaders could keep handing over to each
-  // other before either is late long enough to be suspected.
-  if (isStable && s.timing.debtMs === 0) suspectLeader(s, wanted, 'resigned');
+  if (wanted === s.term + 1) suspectLeader(s, wanted, 'resigned');
 }
 
 /**

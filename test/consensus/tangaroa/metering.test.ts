@@ -1,8 +1,7 @@
 /** A9: which batches a leader meters, and what voters refuse in each stage. */
 import { expect, test } from 'vitest';
 import type { MeteringStage } from '../../../src/consensus/core.ts';
-import { TangaroaTestCluster, idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
-import { ALL_PEERS } from '../../../src/consensus/model/ids.ts';
+import { TangaroaTestCluster } from '../../../scripts/lib/cores/cluster.ts';
 
 /** A cluster that n1 leads, with the stage of each node. */
 function clusterWith(...stages: readonly MeteringStage[]): TangaroaTestCluster {
@@ -48,25 +47,5 @@ test.for(['committed', 'prepared'] as const)(
     cluster.propose(2);
     cluster.run(200);
     expect(cluster.node(3).ordered).toHaveLength(2);
-  },
-);
-
-test.for([
-  ['off', 'n3'],
-  ['allowed', 'n1'],
-  ['overdue', 'n1'],
-  ['required', 'n3'],
-] as const)(
-  'A9, S1: if n1 chooses n3 as its successor while metering is %s, %s leads',
-  ([stage, leader]) => {
-    const cluster = clusterWith('off', stage, stage, stage);
-    cluster.run(2_000);
-    const statement = { kind: 'transfer-leadership', epoch: 0, term: 1, wanted: 3 } as never;
-    cluster.post(idOf(1), ALL_PEERS, {
-      kind: 'transfer-leadership',
-      signed: signAs(idOf(1), statement),
-    });
-    cluster.run(200);
-    expect(cluster.leader?.id).toBe(leader);
   },
 );

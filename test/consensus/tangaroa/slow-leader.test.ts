@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { TangaroaState } from '../../../src/consensus/tangaroa/state.ts';
-import { idOf, signAs } from '../../../scripts/lib/cores/cluster.ts';
+import { idOf } from '../../../scripts/lib/cores/cluster.ts';
 import { TICK_MS } from '../../../scripts/lib/cores/cores.ts';
 import { ScriptedPeers } from './scripted-peers.ts';
 
@@ -165,17 +165,5 @@ describe('S5', () => {
     p.roundTripsMs[2] = 2;
     p.follow(60_000);
     expect(p.state.slowTerms).toBe(0);
-  });
-
-  test.for([
-    [2, ['3 resigned']],
-    [500, []],
-  ] as const)('a leader whose pongs take %i ms chooses its successor: %j', ([ms, wishes]) => {
-    const p = new Follower();
-    p.roundTripsMs[1] = ms;
-    p.follow(1_300);
-    const statement = { kind: 'transfer-leadership', epoch: 0, term: 1, wanted: 3 } as never;
-    p.tell(1, { kind: 'transfer-leadership', signed: signAs(idOf(1), statement) });
-    expect(p.requestedTerms).toEqual(wishes);
   });
 });

@@ -192,15 +192,10 @@ test('S1 resigned: a voter asks for the next term at once, if the candidate of t
   expect(p.requestedTerms).toEqual(['2 resigned']);
 });
 
-test('S1 resigned: a voter asks for a higher term only after a quiet request timeout, and below term + |order|', () => {
-  const early = following();
-  early.tell(1, transfer(idOf(1), 1, 3));
-  expect(early.requestedTerms).toEqual([]);
+test('S1 resigned: a leader cannot choose its successor, however well it has served', () => {
   const p = following(REQUEST_MS + 200);
-  p.tell(1, transfer(idOf(1), 1, 5));
+  for (const wanted of [0, 1, 3, 4, 5, limits.termMax]) p.tell(1, transfer(idOf(1), 1, wanted));
   expect(p.requestedTerms).toEqual([]);
-  p.tell(1, transfer(idOf(1), 1, 4));
-  expect(p.requestedTerms).toEqual(['4 resigned']);
 });
 
 test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th highest requested term, and a quorum begins a term', () => {
