@@ -33,7 +33,7 @@ export interface PeerMessageCodec<M> {
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
   /** Whether a verified message contains entries or requests that a node in this term needs. A replay does not. */
-  readonly isUseful: (message: M, term: Term, from: NodeId) => boolean;
+  readonly isUseful: (message: M, term: Term) => boolean;
   /** Verifies a message. `proven` returns the positions that the core already knows to be proven (`Core.proven`). */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */

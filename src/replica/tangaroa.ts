@@ -28,9 +28,9 @@ export function tangaroaMessageCodec(deps: {
         ? message.signed.statement.accepted.index
         : null,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
-    isUseful: (message, term, from) =>
+    isUseful: (message, term) =>
       isUseful(message, term) &&
-      (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed, from)),
+      (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed)),
     // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other
     // messages.
     verify: (message, proven) =>
@@ -40,17 +40,16 @@ export function tangaroaMessageCodec(deps: {
 }
 
 /**
- * L2, M2: returns false for a replay: an AppendEntries that another node signed, or that is not later than the `newest`
- * of its signer. A core wants such a message for as long as it cannot store the entries.
+ * L2, M2: returns false for a replay: an AppendEntries that is not later than the `newest` of its signer. A core wants
+ * such a message for as long as it cannot store the entries.
  */
 function recordIfFresh(
   newest: Map<NodeId, AppendEntriesStatement>,
   { signer, statement }: Signed<AppendEntriesStatement>,
-  from: NodeId,
 ): boolean {
   const { term, sequence } = newest.get(signer) ?? { term: 0, sequence: 0 };
   const order = statement.term - term || statement.sequence - sequence;
-  if (signer !== from || order <= 0) return false;
+  if (order <= 0) return false;
   newest.set(signer, statement);
   return true;
 }

@@ -203,16 +203,16 @@ const TRAITOR_ACTIONS: Readonly<Record<string, (words: LineTokenizer) => Traitor
     };
   },
   /**
-   * `n1 replays append from n3 to n2`: sends the newest such message of n3 again, unchanged, whoever received it
-   * before.
+   * `n1 replays append from n3 to n2`: inserts the newest such message of n3 into the link from n3 to n2, as the
+   * network can. On the traitor's own link, n2 would discard it (M6).
    */
   replays: (words) => {
     const isMeant = readMessages(words);
     const to = words.to();
-    return (world, by) => {
+    return (world) => {
       const newest = world.history.findLast(isMeant);
       if (newest === undefined) throw new ImpossibleActionError('nothing like that was ever sent');
-      send(world, by, to, newest.message);
+      for (const id of to === 'all' ? world.ids : to) world.queue.push({ ...newest, to: id });
     };
   },
   /** `n1 rests`: stops all actions that the traitor repeats. */

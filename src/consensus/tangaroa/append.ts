@@ -5,7 +5,7 @@
 import type { VotersAwaitingCommit } from '../core.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import { tickIntervalMs } from '../model/configuration.ts';
-import { ALL_PEERS, type LogIndex, type NodeId } from '../model/ids.ts';
+import { ALL_PEERS, type LogIndex } from '../model/ids.ts';
 import type { AppendEntries, AppendEntriesResponse } from '../model/message.ts';
 import type { AppendEntriesStatement, ResponseStatement, Signed } from '../model/statement.ts';
 import { NO_POSITION, samePosition, type Position } from '../model/position.ts';
@@ -27,11 +27,7 @@ const IDLE_REPEAT_MS = 10_000;
 const NOBODY: VotersAwaitingCommit = new Set();
 
 /** N2, M2: handles entries or a heartbeat of this term's leader. */
-export function onAppendEntries(
-  s: TangaroaState,
-  from: NodeId,
-  message: Verified<AppendEntries>,
-): void {
+export function onAppendEntries(s: TangaroaState, message: Verified<AppendEntries>): void {
   const { signed, entries, commit } = message;
   const { sequence } = signed.statement;
   if (sequence > s.leader.sequence) {
@@ -45,9 +41,7 @@ export function onAppendEntries(
   }
   recordLeaderStatement(s, signed);
   if (s.leader.proven) storeLeaderEntries(s, message);
-  // F7: a peer that relays the message could attach a large certificate, and so displace other messages.
-  if (from === signed.signer && entries.length > 0 && isEarly(s, message))
-    s.leader.early.add(message);
+  if (entries.length > 0 && isEarly(s, message)) s.leader.early.add(message);
 }
 
 function paceFetches(s: TangaroaState, message: AppendEntries): void {

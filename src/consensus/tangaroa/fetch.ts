@@ -235,16 +235,15 @@ function firstMissing(s: TangaroaState, { head }: FetchTarget, start: EntryFetch
 
 /**
  * M6: whether an Entries message is worth verifying. The answer to the fetch in flight always is. A late answer must
- * bring something new, because otherwise a peer that was asked once could keep this node verifying indefinitely. The
- * message must come directly from its signer, because other nodes could replay it.
+ * bring something new, because otherwise a peer that was asked once could keep this node verifying indefinitely.
  */
 export function isRelevantFetchAnswer(
   s: TangaroaState,
-  { signed, body }: FetchedEntriesMessage,
+  { body }: FetchedEntriesMessage,
   from: NodeId,
 ): boolean {
   const { asked, turns } = s.fetching;
-  if (signed.signer !== from || !asked.has(from)) return false;
+  if (!asked.has(from)) return false;
   return turns?.awaited === from || hasNewData(s, body) || isOvertakenAnswer(s, body, from);
 }
 

@@ -35,13 +35,16 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   const { signer, statement } = message.signed;
   if (s.halted) return false;
   if (signer === s.self) return isOwnResponseMissingFromHistory(s, message);
+  // M6: that Response is all that honest nodes relay (B6). A copy that came first would make the original useless, so
+  // its honest signer would be charged for it (L2). All other rules rely on this check.
+  if (signer !== from) return false;
   // M5: the content of a message from another epoch is ignored. The message only prompts this node to send or request
   // an epoch proof, at a limited rate.
   if ('epoch' in statement && statement.epoch !== s.epoch)
     return isWithinPeerRateLimit(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
-  if (isUsefulForRollbackCheck(s, message, from)) return true;
+  if (isUsefulForRollbackCheck(s, message)) return true;
   if ('term' in statement) {
-    if (isFromEarlierTerm(s, statement)) return mayAnswerStale(s, signer, from);
+    if (isFromEarlierTerm(s, statement)) return isWithinPeerRateLimit(s, 'prove', from);
     if (isFromWrongLeader(s, signer, statement)) return false;
     // M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
     // rate-limited request for one, because that term's designated leader could send such messages indefinitely.
@@ -71,8 +74,8 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return termRequestedBy(s, s.self) <= s.term;
     case 'suspect': {
       const { wanted } = message.signed.statement;
-      if (bringsProof(s, message) || isNewSuspicion(s, message, from)) return true;
-      return wanted <= s.term && mayAnswerStale(s, signer, from);
+      if (bringsProof(s, message) || isNewSuspicion(s, message)) return true;
+      return wanted <= s.term && isWithinPeerRateLimit(s, 'prove', from);
     }
     case 'succession': {
       const { index, epoch } = message.body.entry.header;
@@ -82,9 +85,9 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
       return index > committed.index || (index === committed.index && epoch === s.epoch);
     }
     case 'ready':
-      return signer === from && isRelevantReadyToVote(s, signer);
+      return isRelevantReadyToVote(s, signer);
     case 'silent':
-      return isRelevantSilenceReport(s, message, from);
+      return isRelevantSilenceReport(s, message);
     case 'forward-change':
       return designatedLeader(s, s.term) === s.self && s.pendingChange === null;
     case 'forward':
@@ -98,14 +101,6 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
     default:
       return unreachable(message);
   }
-}
-
-/**
- * M5: this node answers a stale message at a limited rate, and only if it came from its signer rather than from a node
- * that replayed it.
- */
-function mayAnswerStale(s: TangaroaState, signer: NodeId, from: NodeId): boolean {
-  return signer === from && isWithinPeerRateLimit(s, 'prove', from);
 }
 
 /** M4, N6: whether a proof in the message shows a later term, this term's leader, or a higher commit index. */

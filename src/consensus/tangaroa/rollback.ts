@@ -43,25 +43,18 @@ export function isOwnResponseMissingFromHistory(
 }
 
 /** M6: whether another voter's Response is worth keeping, or shows that the voter has forgotten a later one. */
-export function isUsefulForRollbackCheck(
-  s: TangaroaState,
-  message: PeerMessage,
-  from: NodeId,
-): boolean {
+export function isUsefulForRollbackCheck(s: TangaroaState, message: PeerMessage): boolean {
   if (s.history === null || message.kind !== 'append-entries-response') return false;
   const { signer } = message.signed;
   const known = s.history.highestBySigner.get(signer);
   if (known === undefined || isLaterResponse(message, known))
     return isWithinPeerRateLimit(s, 'keep', signer);
-  return (
-    signer === from && isLaterResponse(known, message) && isWithinPeerRateLimit(s, 'remind', from)
-  );
+  return isLaterResponse(known, message) && isWithinPeerRateLimit(s, 'remind', signer);
 }
 
 /** Keeps a voter's Response, or sends the voter a higher Response that it signed before. */
 export function checkVoterForRollback(
   s: TangaroaState,
-  from: NodeId,
   message: Verified<AppendEntriesResponse>,
 ): void {
   if (s.history === null) return;
@@ -70,13 +63,9 @@ export function checkVoterForRollback(
   if (known === undefined || isLaterResponse(message, known)) {
     s.history.highestBySigner.set(signer, message);
     chargePeerRateLimit(s, 'keep', signer);
-  } else if (
-    signer === from &&
-    isLaterResponse(known, message) &&
-    isWithinPeerRateLimit(s, 'remind', from)
-  ) {
-    chargePeerRateLimit(s, 'remind', from);
-    emitSendEffect(s, from, known);
+  } else if (isLaterResponse(known, message) && isWithinPeerRateLimit(s, 'remind', signer)) {
+    chargePeerRateLimit(s, 'remind', signer);
+    emitSendEffect(s, signer, known);
   }
 }
 

@@ -62,31 +62,24 @@ export function accuseIfLeader(s: TangaroaState, culprit: NodeId, reason: string
   suspectLeader(s, (s.term + 1) as Term, 'rogue');
 }
 
-/**
- * S2: keeps the highest requested term of each signer, so that each voter counts once. A Suspect counts only if it comes
- * from its signer, because others could replay one that has ended (S6).
- */
-export function onSuspect(s: TangaroaState, from: NodeId, message: Verified<SuspectMessage>): void {
+/** S2: keeps the highest requested term of each signer, so that each voter counts once. */
+export function onSuspect(s: TangaroaState, message: Verified<SuspectMessage>): void {
   const { signer, statement } = message.signed;
   if (statement.epoch !== s.epoch) return;
-  if (signer === from && statement.wanted >= termRequestedBy(s, signer)) {
+  if (statement.wanted >= termRequestedBy(s, signer)) {
     s.suspects.set(signer, message);
     s.suspectedAtMs.set(signer, s.now.monotonicMs);
     s.suspectsChanged = true;
   }
-  if (statement.wanted <= s.term) sendTermProof(s, from);
+  if (statement.wanted <= s.term) sendTermProof(s, signer);
 }
 
 /** M6, S6: whether a Suspect asks for a higher term than its signer did before, or is due to renew that request. */
-export function isNewSuspicion(
-  s: TangaroaState,
-  { signed }: SuspectMessage,
-  from: NodeId,
-): boolean {
+export function isNewSuspicion(s: TangaroaState, { signed }: SuspectMessage): boolean {
   const { wanted } = signed.statement;
-  const known = termRequestedBy(s, from);
-  if (signed.signer !== from || wanted < known) return false;
-  const ageMs = s.now.monotonicMs - (s.suspectedAtMs.get(from) ?? -Infinity);
+  const known = termRequestedBy(s, signed.signer);
+  if (wanted < known) return false;
+  const ageMs = s.now.monotonicMs - (s.suspectedAtMs.get(signed.signer) ?? -Infinity);
   return wanted > known || (wanted > s.term && ageMs >= stablePeriodMs(s) / 4);
 }
 

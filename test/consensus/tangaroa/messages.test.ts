@@ -305,3 +305,22 @@ test('M6, S4: a node verifies no Forward of a voter, or of a client, whose quota
   expect(p.wants(forward(2, ['cc', megabyte]), idOf(4))).toBe(false);
   expect(p.wants(forward(2, ['cc', megabyte]))).toBe(true);
 });
+
+test('M6: a node takes a message only from its signer', () => {
+  const p = new ScriptedPeers(2);
+  const opening = p.termEntry(1);
+  const term = { type: 'suspicion', certificate: p.suspicion(3) } as const;
+  const messages = [
+    p.append(1, 1, [opening]),
+    p.response(3, 1, opening, null),
+    p.suspect(3, 2),
+    p.requestVote(3, 3, p.genesisBase),
+    p.body(3, { kind: 'proof', body: { term, commit: null } }),
+    p.body(3, {
+      kind: 'fetch-entries',
+      body: { from: opening.header.index, head: positionOf(opening) },
+    }),
+  ];
+  for (const message of messages)
+    expect([p.wants(message), p.wants(message, idOf(4))], message.kind).toEqual([true, false]);
+});
