@@ -229,6 +229,15 @@ export function sendTermProof(s: TangaroaState, peer: NodeId): void {
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
 }
 
+/**
+ * S2: shows the candidate the suspicion certificate, until it has this voter's vote or is elected. The
+ * Suspects may have ended (S6), so the candidate might otherwise never learn of its term.
+ */
+export function notifyCandidate(s: TangaroaState): void {
+  if (s.isVoter && s.proof.type === 'suspicion' && s.votes.size === 0)
+    sendTermProof(s, designatedLeader(s, s.term));
+}
+
 /** M3: sends the newest Response again, unchanged, if there is one. */
 export function resendLastResponse(s: TangaroaState, to: Recipient): void {
   const { response } = s.acceptance;

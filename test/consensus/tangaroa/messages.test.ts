@@ -143,7 +143,7 @@ test('M5: a node answers a message of a lower term with the Proof of its own ter
   expect(p.wants(p.response(4, 1, entry), idOf(3))).toBe(false);
   p.run(200);
   p.responds([4], entry);
-  expect(p.sent('proof')).toHaveLength(2);
+  expect(p.sentTo('proof').filter((to) => to === idOf(4))).toHaveLength(2);
 });
 
 test('M5: a node that missed elections returns by Proof alone', () => {

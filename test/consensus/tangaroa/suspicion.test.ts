@@ -211,6 +211,21 @@ test('S1 joined, S2: f voters move nobody, f+1 take a voter to the (f+1)-th high
   expect(p.status.term).toBe(3);
 });
 
+test.for([false, true])(
+  'S2: a voter shows the certificate to the candidate until it votes; it has asked for the term itself: %s',
+  (hasAsked) => {
+    const p = new ScriptedPeers(4);
+    if (hasAsked) p.tell(1, transfer(idOf(1), 1, 2));
+    const term = { type: 'suspicion', certificate: p.suspicion(2) } as const;
+    p.tell(1, p.body(1, { kind: 'proof', body: { term, commit: null } }));
+    p.run(200);
+    expect(p.sent('proof')[0]?.body.term).toEqual(term);
+    p.asks(2);
+    p.run(200);
+    expect(p.sentTo('proof')).toEqual([idOf(2), idOf(2)]);
+  },
+);
+
 test('S1, S2: in the highest possible term, no voter asks for a later one', () => {
   // Node 4 is the candidate of the highest term.
   const p = new ScriptedPeers(4);
