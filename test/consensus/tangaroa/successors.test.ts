@@ -21,8 +21,9 @@ function end(
   parent: Entry,
   reason: EpochChangeReason = SIGNED,
   timestamp?: number,
+  first = reason.type === 'signed' ? 2 : 1,
 ): Entry {
-  const configuration = { ...p.configuration, epoch: 1 as Epoch, first: idOf(2) };
+  const configuration = { ...p.configuration, epoch: 1 as Epoch, first: idOf(first) };
   return p.entry(parent, 1, { kind: 'configuration', configuration, reason }, timestamp);
 }
 
@@ -75,11 +76,27 @@ test('G2, G5, execution 10: `term` entries above the last entry of an epoch may 
   }
 });
 
-test.each([
+const UNSIGNED = [
   { type: 'ready', ready: [] },
   { type: 'dead', silent: [], ready: { signer: idOf(5) } },
   { type: 'convicted', evidence: null, ready: { signer: idOf(5) } },
-] as unknown as readonly EpochChangeReason[])(
+] as unknown as readonly EpochChangeReason[];
+
+test.each(UNSIGNED)(
+  'E1: a leader that names another first leader is rogue, but a committed entry stays valid: $type',
+  (reason) => {
+    const p = new ScriptedPeers(2);
+    const opening = p.termEntry(1);
+    const last = end(p, opening, reason, p.now.wallMs, 3);
+    p.appends([opening]);
+    p.appends([last]);
+    expect([p.status.accepted.index, p.requestedTerms]).toEqual([2, ['2 rogue']]);
+    p.shows(3, p.certificate('commit', [last]));
+    expect(p.self.configuration).toMatchObject({ epoch: 1, first: idOf(3) });
+  },
+);
+
+test.each(UNSIGNED)(
   'G7, G9, G10, execution 16: statements from another day do not justify a change now: $type',
   (reason) => {
     for (const late of [1, 0]) {
