@@ -464,6 +464,34 @@ test.each([
   expectServing(cluster, [1, 5], 3_000);
 });
 
+test('G9: each replacement doubles the wait for that node, for two weeks or until administrators sign a change', () => {
+  const cluster = startedCluster();
+  cluster.join(5);
+  const change = (fields = {}): void => {
+    cluster.change(1, makeChange(cluster.node(1).configuration, fields));
+    cluster.run(500);
+  };
+  const secondsToReplace = (number: number): number => {
+    const sinceMs = cluster.now.monotonicMs;
+    const seconds = (): number => Math.round((cluster.now.monotonicMs - sinceMs) / 1_000);
+    cluster.passes = ({ from }) => from !== idOf(number);
+    while (cluster.node(1).configuration.voters.includes(idOf(number)) && seconds() < 20)
+      cluster.run(100);
+    return seconds();
+  };
+  const skipDays = (days: number): void => {
+    cluster.now = { ...cluster.now, wallMs: cluster.now.wallMs + days * 86_400_000 };
+  };
+  change({ members: makeConfiguration(5).members, standbys: [idOf(5)], deadAfterMs: 1_000 });
+  expect([4, 5, 4, 3].map(secondsToReplace)).toEqual([1, 1, 2, 1]);
+  skipDays(13);
+  expect(secondsToReplace(4)).toBe(4);
+  skipDays(15);
+  expect([5, 4, 5].map(secondsToReplace)).toEqual([1, 1, 2]);
+  change();
+  expect(secondsToReplace(4)).toBe(1);
+});
+
 test('G7: the entry carries Ready only of the next voters, because it has space for no more than all voters', () => {
   const cluster = startedCluster();
   for (const number of [5, 6]) cluster.join(number);
