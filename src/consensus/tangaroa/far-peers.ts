@@ -8,6 +8,12 @@ import type { LogIndex, NodeId } from '../model/ids.ts';
 /** The stream resumes at this lag. It slows the peer's fetches down, so the lag may grow again for a while. */
 const NEAR_BYTES = limits.earlyAppendsBytesMax / 2;
 
+/** The bytes that an AppendEntries with one entry has on the wire, at least, beside the entry's payload. */
+const ENVELOPE_BYTES = 256;
+/** A link's queue can hold 100,000 small entries, so it is measured in this many steps instead. */
+export const QUEUE_STEPS = 64;
+const STEP_BYTES = limits.peerQueueBytesMax / QUEUE_STEPS;
+
 export class FarPeers {
   readonly #far = new Set<NodeId>();
   readonly #base: number;
@@ -17,23 +23,35 @@ export class FarPeers {
   /** The memory of all proposals of this term, and that sum before each of the newest ones. */
   #proposedBytes = 0;
   readonly #offsets: number[] = [];
+  /** The entries that completed the newest steps of wire bytes, and the bytes since then. */
+  readonly #steps: number[] = [];
+  #stepBytes = 0;
+  /** The queue of a peer that lacks this entry has overflowed. */
+  #overflowIndex = 0;
 
   constructor(base: LogIndex) {
     this.#base = base;
     this.#tip = base;
   }
 
-  get sizes(): Readonly<Record<'peers' | 'offsets', number>> {
-    return { peers: this.#missedUpTo.size, offsets: this.#offsets.length };
+  get sizes(): Readonly<Record<'peers' | 'offsets' | 'steps', number>> {
+    return {
+      peers: this.#missedUpTo.size,
+      offsets: this.#offsets.length,
+      steps: this.#steps.length,
+    };
   }
 
   /** Counts the next entry, and returns the peers that must not get it. */
-  onProposed(memoryBytes: number): readonly NodeId[] {
+  onProposed(memoryBytes: number, payloadBytes: number): readonly NodeId[] {
     this.#tip++;
     this.#offsets.push(this.#proposedBytes);
     this.#proposedBytes += memoryBytes;
-    while (this.#proposedBytes - (this.#offsets[1] ?? Infinity) > limits.peerQueueBytesMax)
+    while (this.#proposedBytes - (this.#offsets[1] ?? Infinity) > limits.earlyAppendsBytesMax)
       this.#offsets.shift();
+    this.#stepBytes += ENVELOPE_BYTES + payloadBytes;
+    for (; this.#stepBytes >= STEP_BYTES; this.#stepBytes -= STEP_BYTES)
+      if (this.#steps.push(this.#tip) > QUEUE_STEPS) this.#overflowIndex = this.#steps.shift() ?? 0;
     for (const peer of this.#far) this.#missedUpTo.set(peer, this.#tip);
     return [...this.#far];
   }
@@ -48,11 +66,10 @@ export class FarPeers {
    */
   onFetch(peer: NodeId, from: LogIndex): void {
     this.onProgress(peer, from - 1);
-    const lagBytes = this.#bytesAbove(from - 1);
     const hasGap = from <= (this.#missedUpTo.get(peer) ?? this.#base);
-    if (!hasGap && lagBytes <= limits.peerQueueBytesMax) return;
+    if (!hasGap && from > this.#overflowIndex) return;
     this.#missedUpTo.set(peer, this.#tip);
-    if (lagBytes > limits.earlyAppendsBytesMax) this.#far.add(peer);
+    if (this.#bytesAbove(from - 1) > limits.earlyAppendsBytesMax) this.#far.add(peer);
   }
 
   /** Records that the peer holds the entries up to `index`. */

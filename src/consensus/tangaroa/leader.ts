@@ -90,7 +90,10 @@ function append(s: TangaroaState, role: LeadershipState, entries: readonly Entry
     commit: withCommit ? s.newestCommit : null,
   };
   role.lastAppend = message;
-  const skipped = entries.length === 0 ? [] : role.farPeers.onProposed(appendMemoryBytes(message));
+  const skipped =
+    entries.length === 0
+      ? []
+      : role.farPeers.onProposed(appendMemoryBytes(message), measureEntries(entries).bytes);
   // F8: the message replaces a heartbeat only if all linked peers get it.
   if (skipped.every((peer) => s.activity.get(peer)?.connected === false))
     role.lastAppendMs = s.now.monotonicMs;

@@ -13,7 +13,7 @@ const PEER = idOf(4);
 
 /** Proposes entries of 1 MiB, and returns the peers that do not get the last one. */
 function propose(peers: FarPeers, count: number): readonly NodeId[] | undefined {
-  return Array.from({ length: count }, () => peers.onProposed(MIB)).at(-1);
+  return Array.from({ length: count }, () => peers.onProposed(MIB, MIB)).at(-1);
 }
 
 test.for([
@@ -25,15 +25,29 @@ test.for([
     isFar: true,
   },
   { peer: 'is merely slow', proposed: 64, from: BASE + 1, isFar: false },
-  { peer: 'lacks more than its queue holds', proposed: 200, from: BASE + 1, isFar: true },
+  { peer: 'lacks more than its queue holds', proposed: 65, from: BASE + 1, isFar: true },
   { peer: 'names an entry that does not exist', proposed: 200, from: 2 ** 53 - 1, isFar: false },
 ])('F8: a peer that $peer is far: $isFar', ({ proposed, from, isFar }) => {
   const peers = new FarPeers(BASE);
   propose(peers, proposed);
   peers.onFetch(PEER, from as LogIndex);
   expect(propose(peers, 1)).toEqual(isFar ? [PEER] : []);
-  expect(peers.sizes.offsets).toBeLessThanOrEqual(65);
+  expect(peers.sizes.offsets).toBeLessThanOrEqual(17);
+  expect(peers.sizes.steps).toBeLessThanOrEqual(64);
 });
+
+test.for([
+  { entries: 100_000, isFar: false },
+  { entries: 140_000, isFar: true },
+])(
+  'F8: the wire bytes of $entries small entries decide whether a queue has overflowed: $isFar',
+  ({ entries, isFar }) => {
+    const peers = new FarPeers(BASE);
+    for (let count = 0; count < entries; count++) peers.onProposed(8_192, 256);
+    peers.onFetch(PEER, (BASE + 1) as LogIndex);
+    expect(propose(peers, 1)).toEqual(isFar ? [PEER] : []);
+  },
+);
 
 test('F8: a peer that falls further behind while it fetches is far, until it lacks only 8 MiB', () => {
   const peers = new FarPeers(BASE);

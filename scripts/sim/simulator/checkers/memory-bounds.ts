@@ -5,6 +5,7 @@ import { DECODED_APPEND_BYTES } from '../../../../src/consensus/tangaroa/early-a
 import { ROUND_TIME_SAMPLES } from '../../../../src/consensus/tangaroa/slow-leader.ts';
 import type { QueueSizes } from '../../../../src/wire/report.ts';
 import type { ContainerSizeBounds, MemoryBounds } from './memory.ts';
+import { QUEUE_STEPS } from '../../../../src/consensus/tangaroa/far-peers.ts';
 
 export interface MemoryBoundOptions {
   readonly voters: number;
@@ -72,7 +73,8 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     'role.votes[]': voters,
     'role.refusals': voters,
     'role.farPeers.peers': voters,
-    'role.farPeers.offsets': limits.peerQueueBytesMax / DECODED_APPEND_BYTES,
+    'role.farPeers.offsets': limits.earlyAppendsBytesMax / DECODED_APPEND_BYTES,
+    'role.farPeers.steps': QUEUE_STEPS,
     'role.termAppend.entries': 1,
     'role.lastAppend.entries': 1,
     votes: voters + 1,
