@@ -29,8 +29,6 @@ const PONG_FEATURES = Object.keys(FEATURE_PONGS) as (keyof typeof FEATURE_PONGS)
 const OWN_FEATURE_PONGS: readonly Uint8Array[] = [
   ...new Map(Object.values(FEATURE_PONGS).map((payload) => [payload[0], payload])).values(),
 ];
-/** L5: the features that a peer proves by a link of version 1. */
-export const LINK_VERSION_1_FEATURES: readonly PeerFeature[] = ['snapshots', ...PONG_FEATURES];
 
 /** The other pongs differ in their length. Six bytes are enough for milliseconds since 1970 until the year 10889. */
 const PORT_BYTES = 2;

@@ -9,14 +9,10 @@ import {
   isLinkFrame,
   type Announcement,
 } from '../wire/link-frame.ts';
-import {
-  decodePong,
-  encodePongs,
-  LINK_VERSION_1_FEATURES,
-  type PeerAnnouncement,
-} from './announcements.ts';
+import { decodePong, encodePongs, type PeerAnnouncement } from './announcements.ts';
 import type { Connection } from './connection.ts';
 import type { SignedLink } from './signed-link.ts';
+import { BASELINE_FEATURES } from '../replica/features.ts';
 
 export interface PeerTrafficHandlers {
   /** Called with each frame for the host, without its envelope. */
@@ -41,7 +37,7 @@ export class PeerTraffic {
 
   /** L5: the features that the handshake has proven. */
   get features(): readonly PeerFeature[] {
-    return this.#link === null ? [] : LINK_VERSION_1_FEATURES;
+    return this.#link === null ? [] : BASELINE_FEATURES;
   }
 
   send(frame: Uint8Array): boolean {

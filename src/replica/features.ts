@@ -14,6 +14,35 @@ interface Deps {
   readonly links: Pick<Links, 'peers'>;
 }
 
+/**
+ * The features of release 0.6.0. A link of version 1 proves them for a peer (L5), and a metered entry for every node
+ * that can follow the log (A9). Never add one: a later feature needs a proof of its own.
+ */
+export const BASELINE_FEATURES: readonly PeerFeature[] = [
+  'snapshots',
+  'sessions',
+  'prefixes',
+  'exchanges',
+  'sealing',
+  'checkpoint-entries',
+  'encryption',
+  'privileges',
+  'parameters',
+  'capacity',
+  'snapshot-schedule',
+  'read-index',
+  'metering',
+];
+
+export interface MeteredLogDeps {
+  readonly machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries'>;
+}
+
+/** A9: whether the log proves a feature, so that no peer can deny it by posing as an earlier release. */
+export function logProvesFeature(feature: PeerFeature, { machine }: MeteredLogDeps): boolean {
+  return machine.hasMeteredEntries && BASELINE_FEATURES.includes(feature);
+}
+
 /** Removed nodes do not count: they get no new entries, and no administrator can make them disconnect. */
 export function peersWithoutFeature(feature: PeerFeature, { links }: Deps): readonly NodeId[] {
   return [...links.peers()].flatMap(([id, { connected, knows, isRemoved = false }]) =>
@@ -28,14 +57,15 @@ export function peersWithFeature(feature: PeerFeature, { links }: Deps): readonl
 }
 
 /**
- * Whether the cluster may begin to use a feature. All connected nodes must support it, and they must form a quorum. A
- * node that is offline now must be upgraded before it can follow the log again.
+ * Whether the cluster may begin to use a feature. Unless the log proves it, all connected nodes must support it, and
+ * they must form a quorum. A node that is offline now must be upgraded before it can follow the log again.
  */
-function clusterSupportsFeature(
+export function clusterSupportsFeature(
   feature: PeerFeature,
   { self, voters }: Voting,
-  deps: Deps,
+  deps: Deps & MeteredLogDeps,
 ): boolean {
+  if (logProvesFeature(feature, deps)) return true;
   const linked = [...deps.links.peers()].filter(([, { connected }]) => connected);
   return (
     peersWithoutFeature(feature, deps).length === 0 &&
@@ -49,22 +79,11 @@ function clusterSupportsFeature(
  */
 export function acceptsProcessSessions(
   voting: Voting,
-  deps: Deps & { readonly machine: Pick<ReplicatedStateMachine, 'hasProcesses'> },
+  deps: Deps & {
+    readonly machine: Pick<ReplicatedStateMachine, 'hasProcesses' | 'hasMeteredEntries'>;
+  },
 ): boolean {
   return deps.machine.hasProcesses || clusterSupportsFeature('sessions', voting, deps);
-}
-
-/**
- * G3: whether to accept a change that begins to use a feature. An ordinary fifth voter needs `capacity`, so no single
- * peer may deny it for long. Every release that can follow metered entries (A9) has that feature.
- */
-export function acceptsChangeWith(
-  feature: ReleaseGatedFeature,
-  voting: Voting,
-  deps: Deps & { readonly machine: Pick<ReplicatedStateMachine, 'hasMeteredEntries'> },
-): boolean {
-  if (feature === 'capacity' && deps.machine.hasMeteredEntries) return true;
-  return clusterSupportsFeature(feature, voting, deps);
 }
 
 const OUTDATED_OR_OFFLINE =

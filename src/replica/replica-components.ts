@@ -12,7 +12,7 @@ import { ClientFairScheduler } from './clients/client-scheduler.ts';
 import { ClientHandler } from './clients/client-handler.ts';
 import { EarlyReplySender } from './clients/early-replies.ts';
 import type { ReplicaHostFailureCode } from './failure.ts';
-import { acceptsChangeWith, acceptsProcessSessions } from './features.ts';
+import { clusterSupportsFeature, acceptsProcessSessions } from './features.ts';
 import { FetchServer } from './peers/fetch-server.ts';
 import { GroupCommitWriter } from './group-writer.ts';
 import { createClientRoleLookup } from './machine-entry.ts';
@@ -181,7 +181,7 @@ function createClientSide<M extends AnyPeerMessage>(
     supportsSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
     findUnsupported: (next) =>
       addedGatedFeatures(configuration, next).find(
-        (feature) => !acceptsChangeWith(feature, { self, ...configuration }, deps),
+        (feature) => !clusterSupportsFeature(feature, { self, ...configuration }, deps),
       ),
     isOfLaterEpoch: (client) => deps.knownEpochs.keysOf('client', client).length > 0,
     onRequest: (request) => {

@@ -9,10 +9,10 @@ import {
   type Entry,
 } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
-import { isBlockingSet } from '../../consensus/model/quorum.ts';
+import { isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
 import { checkCheckpointQuorum } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
-import { peersWithFeature, peersWithoutFeature } from '../features.ts';
+import { peersWithFeature, peersWithoutFeature, logProvesFeature } from '../features.ts';
 import {
   certifiedSnapshotOf,
   type CheckpointTracker,
@@ -27,7 +27,15 @@ export interface CheckpointedSnapshot extends CertifiedSnapshot {
 
 type CheckpointEntryTrackerDeps = Pick<
   SnapshotManagerDeps,
-  'self' | 'epochs' | 'store' | 'links' | 'clock' | 'log' | 'applied' | 'onCheckpointDue'
+  | 'self'
+  | 'epochs'
+  | 'store'
+  | 'links'
+  | 'clock'
+  | 'log'
+  | 'applied'
+  | 'machine'
+  | 'onCheckpointDue'
 >;
 
 /** B1, B2: further backup orders count as writes, so that backups alone truncate the log, too. */
@@ -55,15 +63,12 @@ export class CheckpointEntryTracker {
   /** The newest stable snapshot whose certificate a peer has forwarded. */
   #forwarded: CertifiedSnapshot | null = null;
   /**
-   * The peers that have forwarded a snapshot's certificate. An honest peer does so only once it allows checkpoint
-   * entries (`UpgradeGate`).
+   * The nodes that have forwarded a snapshot's certificate over their present link, this one included. An honest node
+   * does so only once it allows checkpoint entries (`UpgradeGate`).
    */
   readonly #forwarders = new Set<NodeId>();
-  /**
-   * The snapshot that the core was told needs a checkpoint entry. If `isTimed` is true, the core suspects a leader that
-   * delays the entry.
-   */
-  #due: (CertifiedSnapshot & { readonly isTimed: boolean }) | null = null;
+  /** The snapshot that needs a checkpoint entry, and whether this voter demands that entry. */
+  #due: (CertifiedSnapshot & { readonly isDemanded: boolean }) | null = null;
 
   constructor(deps: CheckpointEntryTrackerDeps, checkpoints: CheckpointTracker) {
     this.#deps = deps;
@@ -138,12 +143,20 @@ export class CheckpointEntryTracker {
       this.#forwarded = stable;
   }
 
+  /** The peer may have restarted, and then demands no entry any more. */
+  onPeerConnected(peer: NodeId): void {
+    this.#forwarders.delete(peer);
+  }
+
   /** Notifies the core of the checkpoint entry that is due. */
   review(): void {
     const { self, epochs, onCheckpointDue } = this.#deps;
     this.#warnOfOtherSchedules();
     const candidates = this.#candidates();
-    const isAllowed = this.#checkpointed > 0 || this.#gate.isOpen(candidates.length > 0);
+    const isProven = this.#checkpointed > 0 || logProvesFeature('checkpoint-entries', this.#deps);
+    // Other voters count on this node's demand, so it stands even if a peer then poses as an earlier release.
+    const isAllowed =
+      isProven || this.#forwarders.has(self) || this.#gate.isOpen(candidates.length > 0);
     this.#isAllowed = isAllowed;
     // The leader also proceeds once f+1 voters have forwarded a snapshot. Otherwise a faulty node could block
     // checkpoint entries by posing as an earlier release to the leader alone.
@@ -152,12 +165,16 @@ export class CheckpointEntryTracker {
     if (newest === undefined && this.#due === null) return;
     // S1: a voter suspects the leader for a missing checkpoint entry only if this process took the snapshot. For an
     // older snapshot, the log may already have the entry.
-    const isTimed =
+    const isDemanded =
       isAllowed &&
       epochs.configuration.voters.includes(self) &&
       candidates.some(({ index }) => this.#taken.includes(index));
-    this.#due = newest === undefined ? null : { ...newest, isTimed };
-    onCheckpointDue(this.#due);
+    if (isDemanded) this.#forwarders.add(self);
+    // A voter times only what an honest leader will order. If a quorum demands the first entry, f+1 honest voters do.
+    const isOwed =
+      this.#checkpointed > 0 || isQuorum(epochs.configuration.voters, this.#forwarders);
+    this.#due = newest === undefined ? null : { ...newest, isDemanded };
+    onCheckpointDue(newest === undefined ? null : { ...newest, isTimed: isDemanded && isOwed });
   }
 
   /** K1: logs once that a quorum may not agree on any snapshot while releases are mixed. */
@@ -177,7 +194,7 @@ export class CheckpointEntryTracker {
    * Checkpoint from the leader, or send the leader a different one. Must be called regularly.
    */
   forward(): void {
-    if (this.#due?.isTimed !== true) return;
+    if (this.#due?.isDemanded !== true) return;
     const { checkpoints } = this.#due;
     const frame = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
     for (const peer of peersWithFeature('checkpoint-entries', this.#deps))

@@ -191,6 +191,41 @@ test('K3: one voter’s forward does not end the wait for earlier releases, but 
   expect([dueAt(leader), leader.due?.isTimed]).toEqual([16, false]);
 });
 
+test('K3: a voter times the first entry only while a quorum demands it, and keeps its own demand', async () => {
+  const net = new SnapshotTestNetwork();
+  const [voter, second, third, poser] = net.nodes as FourNodes;
+  net.ordersCheckpoints = false;
+  await net.run(1, 16);
+  voter.apply(17);
+  voter.tick();
+  net.old.add(poser.id);
+  const forward = encodeSnapshotFrame({
+    kind: 'forward-checkpoints',
+    checkpoints: voter.due!.checkpoints,
+  });
+  const isTimedAfter = ({ id }: SnapshotTestNode) => {
+    voter.snapshots.peerFrame(id, forward);
+    voter.tick();
+    return voter.due?.isTimed;
+  };
+  expect([poser, poser, second].map(isTimedAfter)).toEqual([false, false, true]);
+  voter.snapshots.onPeerConnected(second.id);
+  expect([poser, third].map(isTimedAfter)).toEqual([false, true]);
+});
+
+test('K3, A9: once the log is metered, the first entry waits for no earlier release', async () => {
+  const net = new SnapshotTestNetwork();
+  const [node, , , poser] = net.nodes as FourNodes;
+  net.old.add(poser.id);
+  poser.snapshots.stop();
+  net.ordersCheckpoints = false;
+  await net.run(1, 18);
+  expect(dueAt(node)).toBeNull();
+  node.machine.hasMeteredEntries = true;
+  node.tick();
+  expect(dueAt(node)).toBe(16);
+});
+
 test('K4: the log of an earlier release gets an entry for the snapshot that it names, in a later epoch', async () => {
   const net = new SnapshotTestNetwork();
   await net.run(1, 52);
