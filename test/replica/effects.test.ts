@@ -55,6 +55,23 @@ describe('writes', () => {
     expect(sentBy(rig).filter((wanted) => wanted !== 2)).toEqual([1, 3]);
   });
 
+  test('records keep their order if an effect causes a step at once', async ({ rig }) => {
+    const [earlier, later] = [someRecord(), someRecord()];
+    rig.machine.apply = (_, executed) => {
+      executed?.([]);
+      return Promise.resolve([]);
+    };
+    const apply = { type: 'apply', entries: chainOf(cluster, 1) } as const;
+    rig.core.script = ({ type }) => {
+      if (type === 'resign') return [apply, store(1, earlier)];
+      return type === 'applied' ? [store(2, later)] : [];
+    };
+    rig.host.resign();
+    await rig.store.complete();
+    expect(rig.store.writes.flat()).toEqual([earlier, later]);
+    expect(rig.inputs('stored').map(({ ticket }) => ticket)).toEqual([2]);
+  });
+
   test('records that the core returns for `stored` are written next, without another `drained`', async ({
     rig,
   }) => {
