@@ -14,6 +14,7 @@ const COMMITS = {
   '0.8.0': 'f1905d810c2be5c4a6fcd641f9f50830a94cbd2c',
   '0.9.0': '635fc309bec43732fb03dfa8f8cd8d5316295994',
   '0.10.0': '109e95c9add310e1ac2f35c1d285b91a7a1d3b84',
+  '0.11.0': 'f4cfda34a7c31fe036ce0a7448dca9c27315cd34',
 };
 
 /** scripts/test.mjs withholds these certificates from all other processes. */
