@@ -4,8 +4,21 @@ import { nativeDigest } from '../platform/native-crypto.ts';
 import { createWireContext } from '../wire/context.ts';
 import type { LogPromiseChecks } from './databases.ts';
 import { openNodeLog } from './level-log.ts';
-import { decodeWriteCount, positionOfKey } from './log-records.ts';
+import type { RecordDigests } from './leveldb/journal.ts';
+import { decodeWriteCount, isLogRecord, positionOfKey } from './log-records.ts';
 import type { NodeStorage } from './node-storage.ts';
+
+/** D6: tells the log's records from damaged ones, and from pieces of values. */
+export function logRecordDigests(genesis: NodeStorage['genesis']): RecordDigests {
+  const context = createWireContext(genesis, nativeDigest);
+  // Plain Raft does not hash its entries.
+  const needsDigest = (key: Uint8Array): boolean =>
+    genesis.document.protocol !== 'raft' || positionOfKey(key) === null;
+  return {
+    hasOwnDigest: (key, value) => needsDigest(key) && isLogRecord(key, value, context),
+    isCorrupt: (key, value) => !isLogRecord(key, value, context),
+  };
+}
 
 /** D1: the checks for the log of a node that has synced `writes` writes. */
 export function logPromiseChecks(
@@ -15,8 +28,7 @@ export function logPromiseChecks(
   const context = createWireContext(node.genesis, nativeDigest);
   const isRaft = node.genesis.document.protocol === 'raft';
   return {
-    // Plain Raft does not hash its entries.
-    hasOwnDigest: (key) => !isRaft || positionOfKey(key) === null,
+    ...logRecordDigests(node.genesis),
     lacksWrites: (count) => {
       const decoded = count && decodeWriteCount(count, context);
       return (decoded?.ok === true ? decoded.value : 0) < writes;

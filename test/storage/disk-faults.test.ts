@@ -16,6 +16,7 @@ import { entryKeyRange } from '../../src/storage/log-records.ts';
 import { BackupFixture } from '../backup/backup-fixture.ts';
 import { classicLevel } from './fixtures.ts';
 import { databaseFiles } from '../../scripts/lib/fixtures/records.ts';
+import { awkwardValue, randomBytes } from '../support/awkward-values.ts';
 import { PRIVATE_MOUNTS, skipWithout, type Skip } from '../support/capabilities.ts';
 import { sized } from '../support/size.ts';
 
@@ -43,10 +44,6 @@ interface Original {
 
 const originals = new Map<string, Original>();
 
-function randomBytes(random: Random, length: number): Buffer {
-  return Buffer.from(Array.from({ length }, () => random.below(256)));
-}
-
 /** A node whose log and state have several tables, and whose log has a journal of several blocks. */
 async function makeOriginal(protocol: string): Promise<Original> {
   const stage = new BackupFixture();
@@ -69,8 +66,11 @@ async function makeOriginal(protocol: string): Promise<Original> {
     const client = await stage.client('old');
     const write = async (): Promise<void> => {
       const key = `key ${random.below(60)}`;
-      const noise = randomBytes(random, random.chance(1, 3) ? 300 : 3_000).toString('base64');
-      await client.put(key, (values[key] = noise.padEnd(1_000, noise)));
+      // Half of each value is noise, which limits how far Snappy shrinks it.
+      const half = random.chance(1, 3) ? 500 : 2_000;
+      const value = Buffer.concat([awkwardValue(random, half), randomBytes(random, half)]);
+      values[key] = value.toString('base64');
+      await client.put(key, value);
     };
     for (let n = 0; n < 40; n++) await write();
     const [deleted = ''] = Object.keys(values);
@@ -203,7 +203,7 @@ async function startAndRead(store: string, { stage, values, term }: Original): P
   const found: Record<string, string> = {};
   await client.delete('nothing');
   for await (const { key, value } of client.scan({}))
-    found[Buffer.from(key).toString()] = Buffer.from(value as Uint8Array).toString();
+    found[Buffer.from(key).toString()] = Buffer.from(value as Uint8Array).toString('base64');
   expect(found).toEqual(values);
   expect(node.progress.term).toBeGreaterThanOrEqual(term);
   return 'runs';

@@ -227,7 +227,12 @@ describe('a damaged table', () => {
     await live();
     change(newest(TABLE), (table) => table.write('X', table.indexOf('second')));
     const hasOwnDigest = (key: Uint8Array): boolean => key[0] === utf8('a')[0];
-    const checks = { lacksWrites: () => false, hasOwnDigest, verify: () => Promise.resolve() };
+    const checks = {
+      lacksWrites: () => false,
+      hasOwnDigest,
+      isCorrupt: () => false,
+      verify: () => Promise.resolve(),
+    };
     await (await openNodeDatabase(directory, 'log', checks)).database.close();
     expect((await live()).records).toEqual({ a: 'first' });
   });
@@ -311,6 +316,7 @@ test('no other process can open the log during a repair', async () => {
     await openNodeDatabase(directory, 'log', {
       lacksWrites: () => false,
       hasOwnDigest: () => true,
+      isCorrupt: () => false,
       verify,
     })
   ).database;

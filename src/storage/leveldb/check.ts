@@ -4,7 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readJournal, recordCountOf, recordsOfWrite } from './journal.ts';
+import { readJournal, recordCountOf, recordsOfWrite, type RecordDigests } from './journal.ts';
 import type { LevelRecord } from './encoding.ts';
 import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type NumberedFile } from './files.ts';
 import { readManifest } from './manifest.ts';
@@ -15,6 +15,7 @@ export interface DatabaseCheckOptions {
   readonly hasJournals: boolean;
   /** A key whose value the check finds on its way. */
   readonly key?: Uint8Array;
+  readonly digests?: RecordDigests | undefined;
 }
 
 export type DatabaseCheckResult =
@@ -24,12 +25,14 @@ export type DatabaseCheckResult =
       readonly value: Uint8Array | null;
       /** The tables that a crash left unfinished or undeleted. */
       readonly unlisted: readonly NumberedFile[];
+      /** The journals that end with a torn write, and their lengths without it. */
+      readonly torn: ReadonlyMap<string, number>;
     };
 
 /** Reads all files, and changes none. @throws errors of the file system */
 export async function checkDatabase(
   path: string,
-  { hasJournals, key }: DatabaseCheckOptions,
+  { hasJournals, key, digests }: DatabaseCheckOptions,
 ): Promise<DatabaseCheckResult> {
   const { names, tables, journals } = await listDatabaseFiles(path);
   const read = (name: string): Promise<Buffer> => readFile(join(path, name));
@@ -62,10 +65,13 @@ export async function checkDatabase(
     if (file.length !== size || !table.isIntact) return differs(name);
     consider(key && table.find(key));
   }
+  const torn = new Map<string, number>();
   let next: number | undefined;
   for (const { name, number } of journals) {
     if (!hasJournals || number < manifest.journal) continue;
-    for (const write of readJournal(await read(name)).writes) {
+    const { writes, isTorn } = readJournal(await read(name), digests);
+    if (isTorn) torn.set(name, writes.at(-1)?.end ?? 0);
+    for (const write of writes) {
       const records = recordsOfWrite(write);
       if (!write.isIntact || records.length !== recordCountOf(write)) return differs(name);
       for (const record of records) {
@@ -76,7 +82,7 @@ export async function checkDatabase(
     }
   }
   const unlisted = tables.filter(({ number }) => !manifest.tables.has(number));
-  return { damage: null, value: newest?.value ?? null, unlisted };
+  return { damage: null, value: newest?.value ?? null, unlisted, torn };
 }
 
 function fileName(number: number, extension: string): string {

@@ -20,6 +20,10 @@ export class LevelDbDecoder {
     this.#bytes = bytes;
   }
 
+  get offset(): number {
+    return this.#at;
+  }
+
   get isAtEnd(): boolean {
     return this.#at >= this.#bytes.length;
   }
@@ -43,6 +47,7 @@ export class LevelDbDecoder {
   varint(): number {
     for (let value = 0, weight = 1; weight < 2 ** 64; weight *= 128) {
       const byte = this.#byte();
+      if (byte === 0 && weight > 1) throw new RangeError('a varint is padded');
       value += (byte & 127) * weight;
       if (byte < 128) return value;
     }
@@ -133,18 +138,11 @@ export function maskedCrc32c(bytes: Uint8Array): number {
   return mask(crc32c(bytes));
 }
 
-/**
- * Finds where a piece of a file ends if its length is lost: returns the first offset above `start` for which `storedAt`
- * gives the checksum of the bytes in between, or null.
- */
-export function findChecksummedEnd(
-  bytes: Uint8Array,
-  start: number,
-  storedAt: (end: number) => number,
-): number | null {
-  for (let at = start, crc = -1; at < bytes.length;) {
-    crc = crcOf(crc ^ (bytes[at++] as number), 0) ^ (crc >>> 8);
-    if (mask(~crc) === storedAt(at)) return at;
+/** Returns the first offset above `start` at which the checksum of the bytes in between is stored, or null. */
+export function findChecksummedEnd(file: Buffer, start: number): number | null {
+  for (let at = start, crc = -1; at < file.length - 4;) {
+    crc = crcOf(crc ^ (file[at++] as number), 0) ^ (crc >>> 8);
+    if (mask(~crc) === file.readUInt32LE(at)) return at;
   }
   return null;
 }

@@ -1,5 +1,5 @@
 /** Reads LevelDB's manifest: a journal whose writes are edits to the set of tables (LevelDB's db/version_edit.cc). */
-import { readJournal, type JournalWrite } from './journal.ts';
+import { readWrites, type JournalWrite } from './journal.ts';
 import { LevelDbDecoder, nullOnRangeError } from './encoding.ts';
 import type { DataFiles } from './files.ts';
 
@@ -38,7 +38,7 @@ interface ManifestEdit {
 
 /** Returns null if the manifest is damaged. */
 export function readManifest(file: Buffer): LevelDbManifest | null {
-  const { writes, isTorn } = readJournal(file);
+  const { writes, isTorn } = readWrites(file);
   const tables = new Map<number, number>();
   let journal: number | null = null;
   for (const edit of writes.map(readEdit)) {
@@ -59,7 +59,7 @@ export function omitDroppedFiles(
   file: Buffer,
   number: number,
 ): DataFiles {
-  const edits = readJournal(file).writes.flatMap((write) => readEdit(write) ?? []);
+  const edits = readWrites(file).writes.flatMap((write) => readEdit(write) ?? []);
   const firstJournal = edits.findLast(({ journal }) => journal !== null)?.journal ?? 0;
   const current = journals.filter((each) => each.number >= firstJournal);
   const manifest = readManifest(file);

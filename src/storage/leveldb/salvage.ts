@@ -1,10 +1,10 @@
 /**
  * D6: copies what is left of a damaged log into an empty database. It can do without a manifest, and changes no file.
- * Records from damaged blocks are copied too if they have their own digest, because most of them are intact.
+ * Records from damaged blocks are copied too if their own digest confirms them. Others may be pieces of a value.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readJournal, recordsOfWrite } from './journal.ts';
+import { readJournal, recordsOfWrite, type RecordDigests } from './journal.ts';
 import type { LevelRecord } from './encoding.ts';
 import { LEVELDB_CURRENT_FILE, listDatabaseFiles, type DataFiles } from './files.ts';
 import { omitDroppedFiles } from './manifest.ts';
@@ -24,11 +24,11 @@ type Versions = Map<string, LevelRecord>;
 export async function salvageRecords(
   path: string,
   target: SafeLevelDb,
-  hasOwnDigest: (key: Uint8Array) => boolean,
+  digests?: RecordDigests,
 ): Promise<void> {
   // Nothing confirms the key of a deletion in a damaged block.
   const counts = ({ key, value, isIntact }: LevelRecord): boolean =>
-    isIntact || (value !== null && hasOwnDigest(key));
+    isIntact || (value !== null && (digests?.hasOwnDigest(key, value) ?? true));
   const newestIn = (table: Buffer): Versions => {
     const oldestFirst = new LevelDbTable(table).records().filter(counts).reverse();
     return new Map(oldestFirst.map((record) => [record.key.toString('latin1'), record]));
@@ -38,7 +38,7 @@ export async function salvageRecords(
   const pending: Versions = new Map();
   // The journals are newer than all tables. Their order decides, because a sequence number may be damaged.
   for (const { name } of journals)
-    for (const record of readJournal(await read(name))
+    for (const record of readJournal(await read(name), digests)
       .writes.flatMap(recordsOfWrite)
       .filter(counts))
       pending.set(record.key.toString('latin1'), { ...record, sequence: Infinity });

@@ -75,10 +75,9 @@ export class LevelDbTable {
   /** Finds the data blocks by their checksums, up to the first damaged one, or to the filter block after the last. */
   #findBlocks(): readonly Block[] {
     const file = this.#file;
-    const searched = file.subarray(0, -CHECKSUM_BYTES);
     const blocks: Block[] = [];
     for (let start = 0; ;) {
-      const end = findChecksummedEnd(searched, start, (at) => file.readUInt32LE(at));
+      const end = findChecksummedEnd(file, start);
       if (end === null) return blocks;
       const block = file.subarray(start, (start = end + CHECKSUM_BYTES));
       if (recordsOf(block).length === 0) return blocks;
