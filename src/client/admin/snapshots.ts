@@ -19,7 +19,7 @@ import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import { agreedResult } from '../reads/quorum-reads.ts';
 import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts';
 
-/** The size of an encoded error, by which errors are recognized: snapshot parts and manifests are always longer. */
+/** The size of an encoded error. The description of a snapshot is always longer. */
 const ERROR_BYTES = 3;
 
 export class SnapshotClient {
@@ -87,6 +87,8 @@ export class SnapshotClient {
       options,
       asking,
     );
+    // A part may hold any bytes, also those of an error. Only its digest decides, which the caller checks for later chunks.
+    if (query.type === 'piece' && (query.from > 0 || answer.digest === query.digest)) return answer;
     const error =
       answer.result.length === ERROR_BYTES ? decodeAnyCommandResult(answer.result) : null;
     if (error?.type === 'error') throw commandNotExecutedError(error);
