@@ -369,6 +369,6 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     why: 'a node that has missed the last term of an epoch does not take its end for a fork',
     edits: [["applyTermProof(s, { type: 'commit', certificate });", '']],
     seeds: 1,
-    fixed: { terms: 3 },
+    fixed: { mode: { name: 'terms', terms: 3 } },
   },
 ];

@@ -7,7 +7,8 @@ import { isProtocolName, PROTOCOL_NAMES, type ProtocolName } from '../../src/wir
 import { CHECKER_DESCRIPTIONS } from './simulator/checkers/checker.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './simulator/protocol-profiles.ts';
 import { listAllAttacks } from '../adversary/random-plans.ts';
-import type { SimPlanOverrides } from './simulator/plan.ts';
+import { MODE_OPTIONS, SIM_MODES } from './simulator/modes.ts';
+import type { SimMode, SimPlanOverrides } from './simulator/plan.ts';
 import { SIM_FEATURES } from './simulator/features.ts';
 import { parseSchedule } from './simulator/terms/schedule.ts';
 import { reportContrast } from './contrast-report.ts';
@@ -20,6 +21,21 @@ import { RULES_LEGEND } from './summary.ts';
 
 /** The first seed of an ordinary run. `--from` sets another one. */
 const FIRST_SEED = 1;
+
+type ModeFlag = Exclude<SimMode['name'], 'storm'>;
+
+const MODE_FLAGS = Object.keys(SIM_MODES).filter((name) => name !== 'storm') as ModeFlag[];
+
+const MODE_ROWS: readonly (readonly [flag: string, what: string])[] = [
+  ['(default)', SIM_MODES.storm.what],
+  ...MODE_FLAGS.map(
+    (name) => [name === 'terms' ? '--terms N' : `--${name}`, SIM_MODES[name].what] as const,
+  ),
+];
+
+const MODE_SWITCHES = Object.fromEntries(
+  MODE_FLAGS.map((name) => [name, { type: 'boolean' }]),
+) as Record<ModeFlag, { type: 'boolean' }>;
 
 const USAGE = `npm run sim -- [options]
   --protocol P     tangaroa, or raft: plain Raft under the same faults (default: tangaroa)
@@ -39,17 +55,15 @@ const USAGE = `npm run sim -- [options]
   --snapshots      every seed makes snapshots and deletes old entries (default: half of them do)
   --etcd           every seed has etcd clients (default: a quarter of them)
   --watches        every seed has clients that watch expiring values (default: an eighth of them)
-  --calm           every seed has only honest nodes and a good network, and fails at the first election or stall
-  --load           every seed writes enough to exceed the bound on the log, with slow snapshots, backups or a traitor
-  --censorship     in every seed, the leader and several faulty clients work together against one honest client
-  --catch-up       in every seed, a node returns over a narrow link while writes use much of it
-  --terms N        every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3).
-                   With --seed, a schedule in place of N replays one run, as a failure prints it
   --without A,B    leave out these attacks, or other features that --list names
   --json [FILE]    write the result of many seeds as JSON; without FILE to standard output, instead of the summary
   --shrink         with --seed: leave out features one after another while the seed still fails
   --contrast       show what one traitor can do to plain Raft, but not to Tangaroa
-  --list           explain each attack, fault and checker in a sentence
+  --list           explain each mode, attack, fault and checker in a sentence
+
+Modes, of which a run has one:
+${MODE_ROWS.map(([flag, what]) => `  ${flag.padEnd(17)}${what}`).join('\n')}
+With --seed, --terms also takes a schedule, as a failure prints it, and replays that run.
 
 A run of many seeds ends at the first one that fails. With --attacks or --json, it runs them all and counts.
 Exit codes: 0 every seed passed, 1 a seed failed, 2 wrong arguments or an error of a script.
@@ -71,10 +85,7 @@ const OPTIONS = {
   snapshots: { type: 'boolean' },
   etcd: { type: 'boolean' },
   watches: { type: 'boolean' },
-  calm: { type: 'boolean' },
-  load: { type: 'boolean' },
-  censorship: { type: 'boolean' },
-  'catch-up': { type: 'boolean' },
+  ...MODE_SWITCHES,
   terms: { type: 'string' },
   without: { type: 'string' },
   json: { type: 'string' },
@@ -148,21 +159,7 @@ function readFixed(values: Values): SimPlanOverrides {
   const stormMs = storm === null ? null : storm * 1000;
   const healedDelayMs = readNumber(values, 'delay');
   const { changes = false, snapshots = false, etcd = false, watches = false } = values;
-  const { calm = false, load = false, censorship = false } = values;
-  if (
-    (calm || load || censorship) &&
-    (protocol !== 'tangaroa' ||
-      (load && (calm || changes || watches)) ||
-      (censorship && (calm || load || changes || snapshots || watches)) ||
-      etcd ||
-      [traitors, attacks, storm, healedDelayMs].some((each) => each !== null))
-  )
-    fail(
-      '--calm, --load and --censorship draw their own faults and features: omit the options that set these',
-    );
-  if (censorship && nodes !== null && nodes < 4)
-    fail(`--censorship needs at least 4 nodes to tolerate its faulty leader, not ${nodes}`);
-  const features = { changes, snapshots, etcd, watches, calm, load, censorship, without };
+  const features = { changes, snapshots, etcd, watches, without };
   return {
     protocol,
     nodes,
@@ -171,42 +168,32 @@ function readFixed(values: Values): SimPlanOverrides {
     stormMs,
     healedDelayMs,
     ...features,
-    catchUp: readCatchUp(values),
-    ...readTerms(values),
+    mode: readMode(values),
   };
 }
 
-const OPTIONS_OF_ALL_MODES: readonly string[] = [
-  'seed',
-  'seeds',
-  'minutes',
-  'from',
-  'json',
-  'nodes',
-];
-
-function refuseOtherOptions(values: Values, mode: string, ...allowed: readonly string[]): void {
-  const known = new Set([mode, ...allowed, ...OPTIONS_OF_ALL_MODES]);
-  const other = Object.keys(values).find((name) => !known.has(name));
-  if (other !== undefined) fail(`--${mode} draws its own faults and features: omit --${other}`);
+function readMode(values: Values): SimMode {
+  const [name, second] = MODE_FLAGS.filter((flag) => values[flag] !== undefined);
+  if (name === undefined) return { name: 'storm' };
+  if (second !== undefined) fail(`--${name} and --${second} are different modes: give one of them`);
+  const { options, nodesMin } = SIM_MODES[name];
+  for (const [flag, value] of Object.entries(values)) {
+    const option = MODE_OPTIONS.find((each) => each === (flag === 'rogues' ? 'traitors' : flag));
+    if (option === undefined || options.includes(option)) continue;
+    if (option !== 'protocol') fail(`--${name} draws its own faults and features: omit --${flag}`);
+    if (value !== 'tangaroa') fail(`--${name} runs only Tangaroa: omit --protocol`);
+  }
+  if (Number(values.nodes) < nodesMin)
+    fail(`--${name} needs --nodes ${nodesMin} or more, not ${values.nodes}`);
+  return name === 'terms' ? readTerms(values) : { name };
 }
 
-function readCatchUp(values: Values): boolean {
-  if (values['catch-up'] !== true) return false;
-  refuseOtherOptions(values, 'catch-up');
-  if (Number(values.nodes) < 4) fail('--catch-up needs at least 4 nodes, so that one can be away');
-  return true;
-}
-
-function readTerms(values: Values): Pick<SimPlanOverrides, 'terms'> {
-  if (values.terms === undefined) return {};
-  refuseOtherOptions(values, 'terms', 'traitors', 'snapshots');
-  if (Number(values.nodes) < 4 || Number(values.traitors) > 1)
-    fail('--terms needs at least 4 nodes, and has at most 1 traitor, which is a twin');
-  const terms = /^[1-9]$/u.test(values.terms) ? Number(values.terms) : parseSchedule(values.terms);
-  if (terms !== null) return { terms };
+function readTerms({ terms: text = '', traitors, rogues }: Values): SimMode {
+  if (Number(traitors ?? rogues) > 1) fail('--terms has at most 1 traitor, which is a twin');
+  const terms = /^[1-9]$/u.test(text) ? Number(text) : parseSchedule(text);
+  if (terms !== null) return { name: 'terms', terms };
   return fail(
-    `--terms takes a number from 1 to 9, or a schedule such as accept/prepare,commit/deaf/late, not ${values.terms}`,
+    `--terms takes a number from 1 to 9, or a schedule such as accept/prepare,commit/deaf/late, not ${text}`,
   );
 }
 
@@ -216,6 +203,7 @@ function list(protocol: ProtocolName): string {
     .filter(([, feature]) => [null, protocol].includes(feature.protocol))
     .map(([name, { what }]) => [name, what]);
   const sections = {
+    Modes: MODE_ROWS,
     'Attacks, for --attacks and --without': kinds.map(({ name, tries }) => [name, tries]),
     'Features, which each seed draws independently, for --without': features,
     'Checkers, which look at every step of every honest node': Object.entries(CHECKER_DESCRIPTIONS),

@@ -3,6 +3,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolveTypedPath } from './attack-script-file.ts';
 import { errorCode } from '../../src/platform/error-code.ts';
+import type { SimPlanOverrides } from './simulator/plan.ts';
 import type { SimRunResult } from './simulator/run.ts';
 import { scriptVerdicts, seedsWithEffect } from './run-scripted.ts';
 import { SeedWorker, type SeedFailure, type SimJob } from './seed-worker.ts';
@@ -94,10 +95,23 @@ function describeFailures({ outcomes, failures }: SeedResults, ranAll: boolean):
   return `A guarantee was broken in ${failures.length} of ${all}:\n${checkers.join('')}`;
 }
 
+/** `mode` names any mode. The format also has a field of its own for each of these five. */
+function optionsToJson({ mode, ...options }: SimPlanOverrides): object {
+  return {
+    ...options,
+    mode: mode.name,
+    calm: mode.name === 'calm',
+    load: mode.name === 'load',
+    censorship: mode.name === 'censorship',
+    catchUp: mode.name === 'catch-up',
+    ...(mode.name === 'terms' && { terms: mode.terms }),
+  };
+}
+
 function toJson({ fixed, scripts }: SimJob, { outcomes, failures }: SeedResults): string {
   const report = {
     format: FORMAT,
-    options: fixed,
+    options: optionsToJson(fixed),
     seeds: outcomes.length + failures.length,
     held: outcomes.length,
     fell: failures.length,

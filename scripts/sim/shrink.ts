@@ -1,6 +1,7 @@
 /** Simplifies a failing seed: leaves out features while the same checker still fails. */
 import type { SimPlanOverrides, SimPlan } from './simulator/plan.ts';
 import { SIM_FEATURES } from './simulator/features.ts';
+import { SIM_MODES } from './simulator/modes.ts';
 import { randomSimPlan } from './simulator/random-plan.ts';
 import { SimFailure } from './simulator/run.ts';
 
@@ -47,6 +48,7 @@ async function failureOf(run: Promise<unknown>): Promise<SimFailure | null> {
 
 /** The features that could be left out next. Those that simplify the trace most come first. */
 function candidates(plan: SimPlan, fixed: SimPlanOverrides): readonly SimPlanOverrides[] {
+  const hasStorm = SIM_MODES[fixed.mode.name].options.includes('storm');
   const shorter = Math.floor(plan.stormMs / 2_000) * 1_000;
   const names = [
     ...Object.keys(SIM_FEATURES).filter((name) => SIM_FEATURES[name]?.isOn(plan) === true),
@@ -56,7 +58,7 @@ function candidates(plan: SimPlan, fixed: SimPlanOverrides): readonly SimPlanOve
       .map(({ name }) => name),
   ];
   return [
-    ...(shorter >= 1_000 ? [{ ...fixed, stormMs: shorter }] : []),
+    ...(hasStorm && shorter >= 1_000 ? [{ ...fixed, stormMs: shorter }] : []),
     ...[...new Set(names)].map((name) => ({ ...fixed, without: [...fixed.without, name] })),
   ];
 }

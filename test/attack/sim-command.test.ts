@@ -1,5 +1,5 @@
 /**
- * Tests `npm run sim` with attack scripts.
+ * Tests the modes of `npm run sim`, and its runs with attack scripts.
  *
  * @module-tag long
  */
@@ -15,8 +15,34 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 function sim(...args: readonly string[]) {
   const small = ['--nodes', '4', '--storm', '1', '--without', 'changes,snapshots,etcd'];
-  return run(process.execPath, [path.join(root, 'scripts/sim.mjs'), ...small, ...args]);
+  return command(...small, ...args);
 }
+
+function command(...args: readonly string[]) {
+  return run(process.execPath, [path.join(root, 'scripts/sim.mjs'), ...args]);
+}
+
+test.for([
+  ['--calm --terms 2', '--calm and --terms are different modes'],
+  ['--load --rogues 1', '--load draws its own faults and features: omit --rogues'],
+  ['--calm --protocol raft', '--calm runs only Tangaroa'],
+  ['--catch-up --nodes 3', '--catch-up needs --nodes 4 or more, not 3'],
+  ['--terms 2 --rogues 2', '--terms has at most 1 traitor'],
+] as const)('%s is refused', async ([args, message]) => {
+  const { status, output } = await command(...args.split(' '));
+  expect([status, output]).toEqual([2, expect.stringContaining(message)]);
+});
+
+test.for([
+  ['--catch-up', { mode: 'catch-up', catchUp: true }],
+  ['--calm --protocol tangaroa --watches', { mode: 'calm', calm: true, watches: true }],
+  ['--terms 2 --snapshots', { mode: 'terms', terms: 2 }],
+] as const)('the JSON has the options %s', async ([args, options]) => {
+  const { output } = await command(...args.split(' '), '--seeds=0', '--json');
+  expect(JSON.parse(output)).toMatchObject({
+    options: { calm: false, load: false, censorship: false, catchUp: false, ...options },
+  });
+});
 
 test('all seeds run, and the summary and the JSON say in how many the cluster fell', async () => {
   const json = path.join(directory, 'seeds.json');

@@ -100,8 +100,11 @@ test('G7, S4: a change completes although the capacity has less than a largest r
 });
 
 test('negative control: a calm seed fails if its leader crashes', async () => {
-  const running = runSeed(8, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true }, (world) =>
-    world.scheduler.after(1_000, () => leaderOf(world).crash(new Random(1))),
+  const running = runSeed(
+    8,
+    NODE_RUNTIME,
+    { ...NO_PLAN_OVERRIDES, mode: { name: 'calm' } },
+    (world) => world.scheduler.after(1_000, () => leaderOf(world).crash(new Random(1))),
   );
   await expect(running).rejects.toMatchObject({ checker: 'calm' });
 });
@@ -111,7 +114,7 @@ test(
   { tags: 'long' },
   async () => {
     vi.spyOn(MeteringGate.prototype, 'stage').mockReturnValue('off');
-    const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, calm: true });
+    const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, mode: { name: 'calm' } });
     await expect(running).rejects.toThrow('calm: one entry or query stalls');
   },
 );

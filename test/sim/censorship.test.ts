@@ -5,7 +5,7 @@ import { VoidForwardLimiter } from '../../src/consensus/pool/void-forwards.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../scripts/sim/simulator/run.ts';
 
-const run = () => runSeed(2, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, censorship: true });
+const run = () => runSeed(2, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, mode: { name: 'censorship' } });
 
 test(
   'S4: the debts of other clients do not keep a censoring leader in office',

@@ -9,7 +9,7 @@ import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
 import { runSeed } from '../../scripts/sim/simulator/run.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 
-const LOAD = { ...NO_PLAN_OVERRIDES, load: true };
+const LOAD = { ...NO_PLAN_OVERRIDES, mode: { name: 'load' } } as const;
 
 test.for([
   { seed: 1, cause: 'slow snapshots', plan: { load: { partMsMax: 900 }, traitors: [] } },

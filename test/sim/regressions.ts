@@ -119,7 +119,7 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     seed: 36,
-    fixed: { calm: true },
+    fixed: { mode: { name: 'calm' } },
     cause: 'a voter that the quorum needed waited after each small answer between large entries',
   },
   {

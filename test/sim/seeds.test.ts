@@ -9,7 +9,7 @@ const SOME: unknown = expect.anything();
 test.each([
   ['a traitor and the etcd service', 1, {}, { traitors: [SOME], etcd: SOME }],
   ['membership changes and snapshots', 3, {}, { changes: SOME, snapshots: SOME }],
-  ['a calm cluster', 9, { calm: true }, { traitors: [] }],
+  ['a calm cluster', 9, { mode: { name: 'calm' } }, { traitors: [] }],
   ['plain Raft', 1, { protocol: 'raft' }, { protocol: 'raft' }],
 ] as const)('a seed with %s breaks no guarantee', async (_, seed, fixed, plan) => {
   const run = runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed });

@@ -9,7 +9,10 @@ import {
   searchSchedules,
 } from '../../scripts/sim/simulator/terms/schedule.ts';
 
-const withSchedule = (text: string) => ({ ...NO_PLAN_OVERRIDES, terms: parseSchedule(text)! });
+const withSchedule = (text: string) => ({
+  ...NO_PLAN_OVERRIDES,
+  mode: { name: 'terms', terms: parseSchedule(text)! } as const,
+});
 
 test('the search extends only the schedules that reach a new state, and each has a replay', async () => {
   const played: string[] = [];

@@ -137,6 +137,12 @@ export interface SimLoadPlan {
   readonly partMsMax: number;
 }
 
+/** What kind of run a seed is. `modes.ts` defines each. */
+export type SimMode =
+  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' }
+  /** Searches the schedules of up to so many terms, or plays this one. */
+  | { readonly name: 'terms'; readonly terms: number | Schedule };
+
 /** Values that the caller fixes; null leaves them to the seed. */
 export interface SimPlanOverrides {
   readonly protocol: ProtocolName;
@@ -155,16 +161,7 @@ export interface SimPlanOverrides {
   readonly etcd: boolean;
   /** Whether every seed watches keys whose values expire. Otherwise only some do. */
   readonly watches: boolean;
-  /** Whether every seed is calm (`calm/run.ts`). Otherwise none is. */
-  readonly calm: boolean;
-  /** Whether every seed tests the bound on the log (`load-run.ts`). Otherwise none does. */
-  readonly load: boolean;
-  /** Whether in every seed a leader and faulty clients censor a client (`censorship/run.ts`). Otherwise in none. */
-  readonly censorship: boolean;
-  /** Whether in every seed a node returns under load (`catch-up/run.ts`). Otherwise in none. */
-  readonly catchUp: boolean;
-  /** Makes every seed search the schedules of up to so many terms, or play this one (`terms/schedule.ts`). */
-  readonly terms?: number | Schedule;
+  readonly mode: SimMode;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
 }
@@ -180,10 +177,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   snapshots: false,
   etcd: false,
   watches: false,
-  calm: false,
-  load: false,
-  censorship: false,
-  catchUp: false,
+  mode: { name: 'storm' },
   without: [],
 };
 

@@ -9,44 +9,25 @@ import {
   type AttackCatalogue,
   type TraitorPlan,
 } from '../../adversary/random-plans.ts';
-import { toCalmPlan } from './calm/plan.ts';
-import { toCatchUpPlan } from './catch-up/plan.ts';
-import { toCensorshipPlan } from './censorship/plan.ts';
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import { randomEtcdPlan } from './etcd-plan.ts';
 import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
-import { toLoadPlan } from './load-run.ts';
+import { SIM_MODES } from './modes.ts';
 import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { randomSnapshotPlan } from './snapshot-plan.ts';
-import { toTermsPlan } from './terms/plan.ts';
 
 /** Generates the plan of a seed, and applies the overrides. */
 export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
-  if (fixed.terms !== undefined) {
-    const of = generatorsOf(seed);
-    return toTermsPlan(draw(of, fixed), seed, fixed, of('terms'));
-  }
-  if (fixed.calm) {
-    const honest = { ...fixed, calm: false, traitors: 0, changes: true, healedDelayMs: 1 };
-    const calm = toCalmPlan(randomSimPlan(seed, honest), generatorsOf(seed)('parameters'));
-    return fixed.without.reduce(leaveOut, calm);
-  }
-  if (fixed.load) {
-    const honest = { ...fixed, load: false, nodes: fixed.nodes ?? 4, traitors: 0 };
-    const load = toLoadPlan(randomSimPlan(seed, honest), generatorsOf(seed)('load'));
-    return fixed.without.reduce(leaveOut, load);
-  }
-  if (fixed.censorship) {
-    const honest = { ...fixed, censorship: false, nodes: fixed.nodes ?? 4, traitors: 0 };
-    const plan = toCensorshipPlan(randomSimPlan(seed, honest), generatorsOf(seed)('censorship'));
-    return fixed.without.reduce(leaveOut, plan);
-  }
-  if (fixed.catchUp) {
-    const honest = { ...fixed, catchUp: false, nodes: fixed.nodes ?? 4, traitors: 0 };
-    return toCatchUpPlan(randomSimPlan(seed, honest), generatorsOf(seed)('catch-up'));
-  }
-  const { snapshots, etcd, ...plan } = draw(generatorsOf(seed), fixed);
+  const generator = generatorsOf(seed);
+  const storm = (more: Partial<SimPlanOverrides> = {}): SimPlan =>
+    drawStorm(generator, { ...fixed, ...more });
+  const plan = SIM_MODES[fixed.mode.name].plan({ seed, fixed, generator, storm });
+  return fixed.without.reduce(leaveOut, plan);
+}
+
+function drawStorm(of: Generators, fixed: SimPlanOverrides): SimPlan {
+  const { snapshots, etcd, ...plan } = draw(of, fixed);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
   const traitors =
     snapshots?.liesAlone === true || (hasEtcd && etcd.liesAlone)

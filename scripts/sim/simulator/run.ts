@@ -1,35 +1,17 @@
-/**
- * Runs one seed: a fault phase, after which the healed cluster must answer every request and converge. Some seeds then
- * run the lagging-voter scenario. At the end, all honest nodes restart.
- */
+/** Runs one seed in its mode, and reports its result or its failure. */
 import { Random } from '../../../src/base/random.ts';
 import { failOnBugs } from '../../lib/protocol/bugs.ts';
 import { shellQuote } from '../../../src/base/text.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { withScriptTwins } from '../../adversary/script-network.ts';
-import { catchUpCheck, catchUpUnderLoad } from './catch-up-bound.ts';
 import { InvariantViolation } from './checkers/checker.ts';
-import { runLaggingVoterScenario } from './lagging-voter-scenario.ts';
-import { assertEqualStates } from './equal-states.ts';
-import { healAllFaults, FaultInjector } from './faults.ts';
-import { assertNoStuckVoters } from './checkers/stuck-voters.ts';
-import { assertEtcdLiveness, convergeOrThrow } from './liveness.ts';
-import { NO_PLAN_OVERRIDES, type SimPlanOverrides, type SimPlan } from './plan.ts';
+import { SIM_MODES } from './modes.ts';
+import { NO_PLAN_OVERRIDES, type SimMode, type SimPlanOverrides, type SimPlan } from './plan.ts';
 import { randomSimPlan } from './random-plan.ts';
-import type { SimRuntime, EtcdWorkload } from './runtime.ts';
+import type { ClusterOutcome, SeedContext, SimRuntime } from './runtime.ts';
 import { SimCluster } from './cluster.ts';
-import { runCalmCluster } from './calm/run.ts';
-import { runCatchUp } from './catch-up/run.ts';
-import { runCensorship } from './censorship/run.ts';
-import { runUnderLoad } from './load-run.ts';
-import { runOnSlowDisks } from './raft/slow-disks.ts';
-import { truncateAndRestart } from './final-restart.ts';
-import { createTermsCluster, ScheduleRun } from './terms/run.ts';
-import { formatSchedule, searchSchedules, type Schedule } from './terms/schedule.ts';
-
-/** The wait for verdicts of `stuck` is as long as the rest of a run, so only some seeds end with it. */
-const IDLE_SEEDS_ONE_IN = 4;
+import { formatSchedule } from './terms/schedule.ts';
 
 export interface SimRunResult {
   readonly seed: number;
@@ -128,11 +110,7 @@ function formatOptions({
   snapshots,
   etcd,
   watches,
-  calm,
-  load,
-  censorship,
-  catchUp,
-  terms,
+  mode,
   without,
 }: SimPlanOverrides): string {
   const options = [
@@ -146,16 +124,16 @@ function formatOptions({
     snapshots ? ' --snapshots' : '',
     etcd ? ' --etcd' : '',
     watches ? ' --watches' : '',
-    calm ? ' --calm' : '',
-    load ? ' --load' : '',
-    censorship ? ' --censorship' : '',
-    catchUp ? ' --catch-up' : '',
-    terms === undefined
-      ? ''
-      : ` --terms ${typeof terms === 'number' ? terms : formatSchedule(terms)}`,
+    formatMode(mode),
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];
   return options.join('');
+}
+
+function formatMode(mode: SimMode): string {
+  if (mode.name === 'storm') return '';
+  if (mode.name !== 'terms') return ` --${mode.name}`;
+  return ` --terms ${typeof mode.terms === 'number' ? mode.terms : formatSchedule(mode.terms)}`;
 }
 
 export async function runSeed(
@@ -165,61 +143,17 @@ export async function runSeed(
   watch: (world: SimCluster) => void = () => undefined,
 ): Promise<SimRunResult> {
   const plan = withScriptTwins(randomSimPlan(seed, fixed), runtime);
-  if (fixed.terms !== undefined)
-    return runSchedules(seed, plan, runtime, { ...fixed, terms: fixed.terms });
-  const world = new SimCluster(plan, new Random(seed), runtime);
-  watch(world);
-  const run = async (): Promise<SimRunResult> => {
-    const { calm, load, censorship, catchUp } = world.plan;
-    const unhealed = { answered: 0, healedMs: 0, boundMs: 0 };
-    if (calm)
-      return resultOf(world, seed, await runCalmCluster(world, world.random.fork()), unhealed);
-    if (load)
-      return resultOf(world, seed, new Map(), {
-        ...unhealed,
-        answered: await runUnderLoad(world, load),
-      });
-    if (censorship) return resultOf(world, seed, new Map(), await runCensorship(world, censorship));
-    if (catchUp) return resultOf(world, seed, new Map(), await runCatchUp(world, catchUp));
-    return runWorld(world, seed, runtime.openPrograms(world));
-  };
-  try {
-    return await failOnBugs(run);
-  } catch (error) {
-    throw new SimFailure(seed, fixed, error, world);
-  }
-}
-
-/** Plays each schedule in a new cluster. Only one that has led to a new state of the logs is healed, and extended. */
-async function runSchedules(
-  seed: number,
-  plan: SimPlan,
-  runtime: SimRuntime,
-  fixed: Required<SimPlanOverrides>,
-): Promise<SimRunResult> {
-  const states = new Set<string>();
   const results: SimRunResult[] = [];
-  const play = async (schedule: Schedule): Promise<boolean> => {
-    const world = createTermsCluster(plan, seed, runtime);
+  const play: SeedContext['play'] = async (run, variant) => {
+    const world = variant?.world ?? new SimCluster(plan, new Random(seed), runtime);
+    watch(world);
     try {
-      const run = new ScheduleRun(world, schedule);
-      const state = await failOnBugs(() => run.playTerms());
-      const isNew = !states.has(state);
-      states.add(state);
-      if (isNew) await failOnBugs(() => run.recover(new Random(seed ^ world.network.schedule)));
-      const faults = new Map([
-        ['schedules', 1],
-        ['schedules with a new state', Number(isNew)],
-        ['switches of chains', run.switches],
-      ]);
-      results.push(resultOf(world, seed, faults, { answered: 0, healedMs: 0, boundMs: 0 }));
-      return isNew;
+      results.push(resultOf(world, seed, await failOnBugs(() => run(world))));
     } catch (error) {
-      throw new SimFailure(seed, { ...fixed, terms: schedule }, error, world);
+      throw new SimFailure(seed, { ...fixed, mode: variant?.mode ?? fixed.mode }, error, world);
     }
   };
-  const { terms } = fixed;
-  await (typeof terms === 'number' ? searchSchedules(terms, play) : play(terms));
+  await SIM_MODES[fixed.mode.name].run({ seed, mode: fixed.mode, plan, runtime, play });
   return results.reduce(addResults);
 }
 
@@ -241,53 +175,10 @@ function addResults(a: SimRunResult, b: SimRunResult): SimRunResult {
   return sum;
 }
 
-async function runWorld(
-  world: SimCluster,
-  seed: number,
-  programs: EtcdWorkload | null,
-): Promise<SimRunResult> {
-  const { plan, scheduler, clients, checkers } = world;
-  for (const node of world.nodes) node.start();
-  clients.resume();
-  programs?.resume();
-  const storm = new FaultInjector(world, world.random.fork(), plan.stormMs);
-  await world.run(plan.stormMs);
-  healAllFaults(world);
-  const healedAtMs = scheduler.nowMs;
-  const checkCatchUp = catchUpCheck(world);
-  // After the faults end, keep the load until all honest members have caught up. Then stop the clients: all their
-  // requests must be answered, and all nodes must reach the same state.
-  await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
-  await catchUpUnderLoad(world, checkCatchUp);
-  clients.pause();
-  programs?.pause();
-  clients.administrator?.conclude();
-  const boundMs = await convergeOrThrow(world, checkCatchUp);
-  const healedMs = scheduler.nowMs - healedAtMs;
-  if (programs !== null) await assertEtcdLiveness(world, programs);
-  if (plan.snapshots !== null) await assertEqualStates(world);
-  checkers.finished();
-  const { splits } = world.network;
-  const hasEnding = plan.snapshots?.hasEnding === true && plan.changes !== null;
-  if (hasEnding && (await runLaggingVoterScenario(world, world.random.fork())))
-    storm.exercised.set('directed endings', 1);
-  if (!hasEnding && seed % IDLE_SEEDS_ONE_IN === 0) await assertNoStuckVoters(world);
-  if (!world.hasTooManyTraitors) {
-    world.network.splits = splits;
-    healAllFaults(world);
-    await truncateAndRestart(world);
-    if (plan.protocol === 'raft' && plan.slowDisks) await runOnSlowDisks(world);
-  }
-  const answered = programs?.answered ?? 0;
-  return resultOf(world, seed, storm.exercised, { answered, healedMs, boundMs });
-}
-
-/** `answered` counts the calls of clients other than `world.clients`. */
 function resultOf(
   world: SimCluster,
   seed: number,
-  faults: ReadonlyMap<string, number>,
-  { answered, healedMs, boundMs }: Pick<SimRunResult, 'answered' | 'healedMs' | 'boundMs'>,
+  { faults = new Map<string, number>(), answered = 0, healedMs = 0, boundMs = 0 }: ClusterOutcome,
 ): SimRunResult {
   const { plan, scheduler, clients, checkers } = world;
   const terms = Math.max(...world.honestNodes.map((node) => node.status.term));
