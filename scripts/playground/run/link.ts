@@ -100,7 +100,7 @@ function readNumber(params: URLSearchParams, name: string, range: NumberRange): 
   throw new PlaygroundLinkError(`“${name}” ${problem}; it must be a number from ${min} to ${max}`);
 }
 
-const NUMBERS = { nodes: 7, traitors: 6, storm: 40, delay: 2_000 } as const;
+const NUMBERS = { nodes: 10, traitors: 9, storm: 40, delay: 2_000 } as const;
 
 function describeSeed(params: URLSearchParams, seed: number, fixed: SimPlanOverrides): void {
   params.set('sim', `${seed}`);

@@ -181,6 +181,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   without: [],
 };
 
+/** In the order of a configuration, where n10 comes before n2. A plan refers to a node by its position here. */
 export function genesisNodeNames(count: number): readonly NodeId[] {
-  return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId);
+  return Array.from({ length: count }, (_, i) => `n${i + 1}` as NodeId).sort();
 }

@@ -73,6 +73,9 @@ const OFTEN = 2;
 
 const RARELY = 4;
 
+/** The smallest cluster that tolerates three traitors. Its runs are slow, so few seeds draw it. */
+const LARGE_CLUSTER = { nodes: 10, oneIn: 24 } as const;
+
 function drawWatchAttacks(
   random: Random,
   { attacks }: Pick<SimPlanOverrides, 'attacks'>,
@@ -90,13 +93,15 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   // Plain Raft signs nothing, and so needs a network that changes nothing.
   const tamperEveryMs = (fault: string): number =>
     !isRaft && maybe(fault) ? of(`interval of ${fault}`).between(2_000, 12_000) : 0;
+  const isLarge = !isRaft && fixed.nodes === null && maybe('ten nodes', LARGE_CLUSTER.oneIn);
+  const size = isLarge ? LARGE_CLUSTER.nodes : of('nodes').pick(sizes);
   // By default there are enough nodes to tolerate the traitors. To test a cluster with too many traitors, the caller
   // sets `nodes`.
-  const nodes = fixed.nodes ?? Math.max(of('nodes').pick(sizes), 3 * (fixed.traitors ?? 0) + 1);
+  const nodes = fixed.nodes ?? Math.max(size, 3 * (fixed.traitors ?? 0) + 1);
   const tolerated = toleratedFaults(nodes);
   const drawnTraitors = maybe('honesty', RARELY)
     ? 0
-    : of('traitors').between(Math.min(1, tolerated), tolerated);
+    : of('traitors').between(isLarge ? tolerated : Math.min(1, tolerated), tolerated);
   const count = fixed.traitors ?? drawnTraitors;
   const options = { nodes, traitors: count, attacks: fixed.attacks };
   const traitors = randomTraitorPlans(of('attacks'), options, catalogue);
