@@ -99,6 +99,29 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
     expect(await cluster.until(put)).toMatchObject({ verified: true });
   });
 
+  test.each(['new', 'used'])(
+    'do not end the calls of a %s client, if each node sends one after an outage',
+    async (age) => {
+      const { cluster, client, clock } = await clusterWithSession();
+      for (const node of cluster.nodes) {
+        node.turnsAway = { kind: 'reject', code: 'stopping', reason: 'stopping' };
+        node.breakLinks();
+      }
+      const waiting = age === 'new' ? cluster.client() : client;
+      const put = waiting.put('a', '2', { timeoutMs: 60_000 });
+      put.catch(() => undefined);
+      await clock.advance(10_000);
+      reject(cluster, [1, 2, 3, 4]);
+      for (let step = 0; step < 200; step++) {
+        await clock.advance(10);
+        for (const missing of waiting.missing)
+          if (missing.code === code) reject(cluster, [Number(missing.node.slice(1))], false);
+      }
+      expect(cluster.nodes.filter(({ turnsAway }) => turnsAway !== null)).toEqual([]);
+      expect(await cluster.until(put)).toMatchObject({ verified: true });
+    },
+  );
+
   test('explain a timeout, which is retryable while a node accepts the client', async () => {
     const cluster = new FakeCluster();
     reject(cluster, [2, 3, 4]);

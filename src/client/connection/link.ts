@@ -22,10 +22,15 @@ import { LivenessMonitor } from './liveness.ts';
 
 /** A connected node that does not answer for this long counts as missing. */
 const SILENT_MS = 1_500;
+/** L1: one flipped bit causes a Reject. So it counts only once the node has repeated it, and after this time. */
+const REJECT_DOUBT_MS = 500;
 /** L6: a removed client stretches the pauses of its links by up to this factor. Its calls end them earlier. */
 const IDLE_FACTOR = 15;
 /** L8: the query that probes a silent link. Every release answers it at once, for every role, and in few bytes. */
 export const PROBE_QUERY: Uint8Array = encodeBuiltInQuery({ type: 'session' });
+
+/** The Rejects that can end calls, because waiting does not help. */
+export const FINAL_REJECT_CODES = ['cluster', 'unknown-id'] as const;
 
 type LinkFault = Pick<MissingNode, 'reason' | 'code'>;
 
@@ -79,6 +84,8 @@ export class ClientLink {
   #ended = 0;
   /** Why the last connection ended; null while the link is up. */
   #fault: LinkFault | null = null;
+  /** The consecutive connections that have ended with the code of `#fault`. */
+  #sameFaults = { count: 0, sinceMs: 0 };
   /** When the oldest query was sent that no frame has followed. */
   #askedMs: number | null = null;
   readonly #liveness = new LivenessMonitor();
@@ -103,6 +110,15 @@ export class ClientLink {
   /** Whether the first attempt to connect is still under way. */
   get isConnecting(): boolean {
     return !this.isUp && this.#ended === 0;
+  }
+
+  /** L1: whether the last connection ended with a Reject that a passing fault of the network may have caused. */
+  get isRejectInDoubt(): boolean {
+    const { count, sinceMs } = this.#sameFaults;
+    return (
+      FINAL_REJECT_CODES.some((code) => code === this.#fault?.code) &&
+      (count < 2 || this.#nowMs() < sinceMs + REJECT_DOUBT_MS)
+    );
   }
 
   get isPausing(): boolean {
@@ -221,10 +237,12 @@ export class ClientLink {
   drop(reason: string, code?: LinkFault['code']): void {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
+    const nowMs = this.#nowMs();
+    if (code !== this.#fault?.code) this.#sameFaults = { count: 0, sinceMs: nowMs };
+    this.#sameFaults.count++;
     this.#fault = this.#isGuessing ? GUESSING : { reason, ...(code && { code }) };
     this.#askedMs = null;
     this.#ended++;
-    const nowMs = this.#nowMs();
     // Only a stable link resets the backoff, because a link to a faulty node may break repeatedly.
     if (state.type === 'up' && nowMs - state.sinceMs >= REDIAL_BACKOFF.stableMs) this.#failures = 0;
     this.#pause();

@@ -16,7 +16,7 @@ import {
   neverSentError,
   supersededError,
 } from '../error-messages.ts';
-import { ClientLink, type ClientLinkDeps } from './link.ts';
+import { ClientLink, FINAL_REJECT_CODES, type ClientLinkDeps } from './link.ts';
 
 /** The state of an operation when its caller gave up. */
 interface OperationState {
@@ -38,8 +38,6 @@ interface OperationState {
  * fault of the network does not.
  */
 const REJECTED_MS = 8_000;
-/** The same for a new client. It is long enough for several handshakes, since one flipped bit causes a Reject. */
-const FIRST_REJECTED_MS = 500;
 /** How long the calls of a removed client wait for the dial that they have caused. */
 const CALL_DIAL_WAIT_MS = 2_000;
 
@@ -60,14 +58,13 @@ export class ClientLinkSet {
   readonly #deps: ClientLinkDeps;
   #all: readonly ClientLink[] = [];
   /** Until this time, no Reject is final. */
-  #patientUntilMs: number;
+  #patientUntilMs = -Infinity;
   /** The error that the calls of an overload share. */
   #neverSent: { readonly within: string; readonly error: TangaroaError } | null = null;
   #callDial: CallDial | null = null;
 
   constructor(deps: ClientLinkDeps) {
     this.#deps = deps;
-    this.#patientUntilMs = deps.clock.monotonicMs() + FIRST_REJECTED_MS;
     this.onNewEpoch();
   }
 
@@ -162,7 +159,7 @@ export class ClientLinkSet {
       return dial?.link.isPausing === false && clock.monotonicMs() < dial.atMs + CALL_DIAL_WAIT_MS;
     return (
       clock.monotonicMs() < this.#patientUntilMs ||
-      this.all.some(({ isUp, ended }) => isUp || ended === 0)
+      this.all.some((link) => link.isUp || link.isConnecting || link.isRejectInDoubt)
     );
   }
 
@@ -172,7 +169,7 @@ export class ClientLinkSet {
       !this.#deps.identity.isQuorum(
         this.all.filter(({ whyMissing }) => whyMissing?.code !== code).map(({ id }) => id),
       );
-    const code = (['cluster', 'unknown-id'] as const).find(isRejected);
+    const code = FINAL_REJECT_CODES.find(isRejected);
     if (code === undefined) return null;
     const missing = this.missing();
     const detail = { outcome, missing, retryable: this.#mayBeServed() };
