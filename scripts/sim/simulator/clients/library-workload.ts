@@ -14,7 +14,7 @@ import { fakeEd25519 as ed25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import { BurstWorkload, PATIENT_MS } from './burst-workload.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEnvironment } from './environment.ts';
-import { openClientInSimulator } from './library.ts';
+import { isStranded, openClientInSimulator } from './library.ts';
 import { WatchWorkload } from './watch-workload.ts';
 
 const COUNTERS = 2;
@@ -56,17 +56,8 @@ export class LibraryWorkloadClient implements HonestSimClient {
   }
 
   get idle(): boolean {
-    if (this.#isStranded) return true;
+    if (this.#library !== null && isStranded(this.#library, this.#world)) return true;
     return this.#inFlight === 0 && this.#watchWorkload?.isUpToDate !== false;
-  }
-
-  /** G5: whether all nodes that the client knows have left. A real program then needs a newer `epochs.json`. */
-  get #isStranded(): boolean {
-    const { history } = this.#world;
-    const epoch = this.#library?.epochs.length ?? Infinity;
-    if (epoch >= history.configuration.epoch) return false;
-    const { members } = history.configurationOf(epoch as Epoch);
-    return members.every(({ id }) => !this.#world.node(id).isInstalled);
   }
 
   pause(): void {

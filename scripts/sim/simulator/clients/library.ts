@@ -8,7 +8,8 @@ import type {
   Connection,
   ConnectionEvents,
 } from '../../../../src/client/ports.ts';
-import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
+import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
+import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import { HandshakeAcceptor } from '../../../../src/crypto/acceptor.ts';
 import { decodeClientMessage } from '../../../../src/wire/client.ts';
 import { decodeHandshake, encodeHandshake } from '../../../../src/wire/handshake.ts';
@@ -42,10 +43,20 @@ export function simulatedClientClock(world: {
   };
 }
 
+/** G5: whether all nodes that the client knows have left. A real program then needs a newer `epochs.json`. */
+export function isStranded(client: TangaroaClient, world: SimClientEnvironment): boolean {
+  const epoch = client.epochs.length as Epoch;
+  if (epoch >= world.history.configuration.epoch) return false;
+  return world.history
+    .configurationOf(epoch)
+    .members.every(({ id }) => !world.node(id).isInstalled);
+}
+
 export function openClientInSimulator(
   id: ClientId,
   world: SimClientEnvironment,
   deps: Partial<ClientDeps> = {},
+  knownEpochs: readonly EpochProof[] = [],
 ): TangaroaClient {
   const { genesis, random, context } = world;
   /** The newest connection to each node that has accepted one. */
@@ -116,7 +127,7 @@ export function openClientInSimulator(
   const randomBytes = (count: number): Uint8Array =>
     Uint8Array.from({ length: count }, () => random.below(256));
   return new TangaroaClient(
-    { genesis, secretKey: world.clientSecret(id) },
+    { genesis, secretKey: world.clientSecret(id), epochs: knownEpochs },
     {
       transport: connect,
       clock: simulatedClientClock(world),

@@ -4,7 +4,8 @@
  */
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import type { Sealer } from '../../../../src/client/sealing/sealer.ts';
-import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
+import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
+import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { ClusterClient, EtcdBackend } from '../../../../src/etcd/api/ports.ts';
 import { openEtcdServices, type RunningEtcdServices } from '../../../../src/etcd/api/services.ts';
 import type { ServerClock } from '../../../../src/etcd/api/state/clock.ts';
@@ -17,18 +18,24 @@ import {
 import { ClusterStatusCache } from '../../../../src/etcd/gateway/cluster-status.ts';
 import { GatewayBackend } from '../../../../src/etcd/gateway/backend.ts';
 import type { NodeProgressFeed } from '../../../../src/server/progress.ts';
-import { openClientInSimulator } from '../clients/library.ts';
+import { isStranded, openClientInSimulator } from '../clients/library.ts';
 import { SIM_ETCD_FORMAT_VERSION } from '../combined-machine.ts';
 import type { SimCluster } from '../cluster.ts';
 import { SimEtcdServer } from './server.ts';
 import { simulatedServerClock } from './time.ts';
 
 /** Opens the Tangaroa client that an etcd server uses. `name` is that client's name in the configuration. */
-function libraryOf(name: string, world: SimCluster): TangaroaClient {
+function libraryOf(
+  name: string,
+  world: SimCluster,
+  epochs: readonly EpochProof[] = [],
+): TangaroaClient {
   const { clients } = world.genesis.configuration;
   return openClientInSimulator(
     clients.find((client) => client.name === name)?.id as ClientId,
     world,
+    {},
+    epochs,
   );
 }
 
@@ -116,12 +123,38 @@ export class SimNodeEtcdServer {
   }
 }
 
+/** A gateway and its operator, who restarts it with the newest `epochs.json` once all nodes that it knows have left. */
+export class SimGateway {
+  readonly #world: SimCluster;
+  readonly #sealer: Sealer | null;
+  #client: TangaroaClient;
+  #endpoint: SimEtcdServer;
+
+  constructor(name: string, world: SimCluster, sealer: Sealer | null) {
+    this.#world = world;
+    this.#sealer = sealer;
+    this.#client = libraryOf(name, world);
+    this.#endpoint = openSimGateway(name, world, sealer, this.#client);
+  }
+
+  get endpoint(): SimEtcdServer {
+    const [world, { name }] = [this.#world, this.#endpoint];
+    if (isStranded(this.#client, world)) {
+      world.trace.add(world.scheduler.nowMs, name, 'restarts with the newest epochs.json');
+      this.#endpoint.close();
+      this.#client = libraryOf(name, world, world.history.proofsAfter(0 as Epoch));
+      this.#endpoint = openSimGateway(name, world, this.#sealer, this.#client);
+    }
+    return this.#endpoint;
+  }
+}
+
 export function openSimGateway(
   name: string,
   world: SimCluster,
   sealer: Sealer | null,
+  client: TangaroaClient = libraryOf(name, world),
 ): SimEtcdServer {
-  const client = libraryOf(name, world);
   const time = simulatedServerClock(world);
   const status = new ClusterStatusCache(client, time);
   const node = new GatewayBackend({

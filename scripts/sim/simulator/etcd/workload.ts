@@ -11,7 +11,7 @@ import { ENDLESS_TTL_SECONDS, EtcdLockClient } from './lock-client.ts';
 import type { SimEtcdClientDeps } from './checked-call.ts';
 import { EtcdWorkloadClient } from './workload-client.ts';
 import { makeCommandDecrypter, simulatedSealer } from './sealing.ts';
-import { SimNodeEtcdServer, openSimGateway } from './servers.ts';
+import { SimGateway, SimNodeEtcdServer } from './servers.ts';
 import { EtcdWatchClient } from './watcher.ts';
 
 const WATCHERS = 2;
@@ -33,14 +33,14 @@ export function openEtcdWorkload(world: SimCluster): EtcdWorkload | null {
     trace.add(scheduler.nowMs, who, what),
   );
   const nodes = etcd.servers.map((id) => new SimNodeEtcdServer(id, world, sealer));
-  const gateways = Array.from({ length: etcd.gateways }, (_, i) =>
-    openSimGateway(`gateway-${i + 1}`, world, sealer),
+  const gateways = Array.from(
+    { length: etcd.gateways },
+    (_, i) => new SimGateway(`gateway-${i + 1}`, world, sealer),
   );
-  const servers = (): readonly SimEtcdServer[] => [
-    ...nodes.flatMap(({ endpoint }) => endpoint ?? []),
-    ...gateways,
-  ];
-  // When a node's process ends, call `servers()` for its side effect: it closes that node's etcd server.
+  const servers = (): readonly SimEtcdServer[] =>
+    [...nodes, ...gateways].flatMap(({ endpoint }) => endpoint ?? []);
+  // When a node's process ends, call `servers()` for its side effect: it closes that node's etcd server, and
+  // restarts a gateway that knows no other node.
   checkers.add({ name: history.name, ended: () => void servers() });
   const deps = (): SimEtcdClientDeps => ({
     answers,
