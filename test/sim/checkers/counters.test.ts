@@ -12,3 +12,11 @@ test('a read shows everything that was known when it began, and nothing that no 
   expect(() => late(1n)).not.toThrow();
   expect(() => counters.increments('k')(3n)).toThrow(/must be between \d+ and 2\b/u);
 });
+
+test('of two concurrent increments, none is lost', () => {
+  const counters = new CounterLinearizabilityChecker();
+  const [first, second] = [counters.increments('k'), counters.increments('k')];
+  first(1n);
+  expect(() => second(1n)).toThrow('two increments of k return 1');
+  expect(() => second(2n)).not.toThrow();
+});

@@ -99,6 +99,21 @@ test('a write is executed once, and never after its client was notified that it 
   expect(() => twice.answered(4, told)).toThrow('another call already claimed that write');
 });
 
+test('a serializable read is not older than the last answer of its server', () => {
+  const run = new Run();
+  run.put('1');
+  run.asks(true).answered(2, showing(item('1', 2, 1)));
+  expect(() => run.asks(true).answered(1, showing())).toThrow('revision 2 was known before');
+});
+
+test('a write cannot claim a revision that was known before its call', () => {
+  const run = new Run();
+  run.put('1');
+  run.asks().answered(2, showing(item('1', 2, 1)));
+  const late = run.answers.begin({ who: 'p', at: run.server, step: put('a', '1') });
+  expect(() => late.answered(2, { type: 'put', previous: null })).toThrow('names revision 2');
+});
+
 test('a known revision is neither a future one nor a compacted one', () => {
   const run = new Run();
   run.put('1');
@@ -141,6 +156,13 @@ test('a watch receives each event once and in order', () => {
   right.received([], 4);
   expect(() => right.received([], 3)).toThrow('resume too early');
   expect(() => watch().received([first, third], 4)).toThrow('etcd watches');
+  for (const events of [
+    [first, second],
+    [second, third],
+    [first, second, third, third],
+  ])
+    expect(() => watch().received(events, 4)).toThrow('etcd watches');
+  expect(() => watch().received([], 2)).toThrow('etcd watches');
   expect(() => watch().received([second, first], 3)).toThrow('etcd watches');
   expect(() => watch().ends(4)).toThrow('misses revision 2');
 });

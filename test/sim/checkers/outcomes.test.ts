@@ -11,7 +11,8 @@ import { faultlessPlan } from '../faultless-cluster.ts';
 const INCREMENT = { type: 'increment', key: utf8('paid'), by: 1n } as const;
 const VIOLATION = 'was applied 2 times, but 1 of its 2 calls ended with not-applied';
 
-type Call = (increment: () => Promise<unknown>) => Promise<unknown>;
+type Answer = { readonly index: bigint };
+type Call = (increment: () => Promise<Answer>) => Promise<Answer>;
 
 function failure(outcome: ErrorOutcome): Promise<never> {
   return Promise.reject(new TangaroaError('timeout', 'no answer', { outcome, retryable: true }));
@@ -24,7 +25,7 @@ async function afterOneIncrement(call: Call, readIndex?: bigint): Promise<void> 
   const { clients } = world.genesis.configuration;
   const { id } = clients.find((client) => world.kindOf(client.id) === 'program')!;
   const library = openClientInSimulator(id, world);
-  const increment = (): Promise<unknown> => library.increment(INCREMENT.key);
+  const increment = (): Promise<Answer> => library.increment(INCREMENT.key);
   const { outcomes } = world.checkers;
   const calls = outcomes
     .track(id, INCREMENT, increment())
@@ -34,6 +35,7 @@ async function afterOneIncrement(call: Call, readIndex?: bigint): Promise<void> 
       if (readIndex) await outcomes.trackRead(id, Promise.resolve({ index: readIndex }));
     });
   await Promise.all([calls, world.run(1_500)]);
+  world.checkers.finished();
 }
 
 /** Sends the write, and fails at once. */
@@ -60,4 +62,16 @@ test('C6: an abandoned write is found if it is applied after the index of a late
     'was applied in entry 4, but a read at entry 3 had settled it',
   );
   await expect(afterOneIncrement(givesUp('unknown'), 4n)).resolves.toBeUndefined();
+});
+
+test('a call that is applied twice is found', async () => {
+  await expect(afterOneIncrement((increment) => increment().then(increment))).rejects.toThrow(
+    'was applied 3 times, but called only 2',
+  );
+});
+
+test("a call that succeeds with an earlier call's answer is found", async () => {
+  await expect(afterOneIncrement(() => Promise.resolve({ index: 3n }))).rejects.toThrow(
+    'was acknowledged with entry 3 more often',
+  );
 });

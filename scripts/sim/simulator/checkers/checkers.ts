@@ -24,7 +24,9 @@ export class CheckerSet<M, S> {
   readonly requests: LinearizabilityChecker = new LinearizabilityChecker();
   readonly localReads: LocalReadChecker = new LocalReadChecker();
   readonly countedReads: QuorumReadChecker = new QuorumReadChecker();
-  readonly outcomes: WriteOutcomeChecker = new WriteOutcomeChecker();
+  readonly outcomes: WriteOutcomeChecker = new WriteOutcomeChecker((answer) =>
+    this.requests.shown.acknowledged(answer),
+  );
   readonly #all: InvariantChecker<M, S>[];
   #firstViolation: { readonly error: unknown } | null = null;
 

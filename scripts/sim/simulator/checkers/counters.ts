@@ -1,13 +1,14 @@
 /**
  * C5: checks linearizability with counters that clients only increment by one. A returned value must include every
  * increment that was confirmed to any client before the call began. It must not exceed the number of increments
- * requested before the call returned.
+ * requested before the call returned. No two increments return the same value.
  */
 import { InvariantViolation } from './checker.ts';
 
 interface Counter {
   highestSeen: bigint;
   requested: bigint;
+  readonly incrementResults: Set<bigint>;
 }
 
 /** Checks the result of one call. The caller must obtain this function when the call begins. */
@@ -25,7 +26,11 @@ export class CounterLinearizabilityChecker {
   }
 
   #begin(key: string, by: bigint): Check {
-    const counter = this.#counters.get(key) ?? { highestSeen: 0n, requested: 0n };
+    const counter = this.#counters.get(key) ?? {
+      highestSeen: 0n,
+      requested: 0n,
+      incrementResults: new Set<bigint>(),
+    };
     this.#counters.set(key, counter);
     counter.requested += by;
     const least = counter.highestSeen + by;
@@ -36,6 +41,10 @@ export class CounterLinearizabilityChecker {
           `${key} is ${value}, but must be between ${least} and ${counter.requested}`,
         );
       if (value > counter.highestSeen) counter.highestSeen = value;
+      if (by === 0n) return;
+      if (counter.incrementResults.has(value))
+        throw new InvariantViolation('linearizable', `two increments of ${key} return ${value}`);
+      counter.incrementResults.add(value);
     };
   }
 }

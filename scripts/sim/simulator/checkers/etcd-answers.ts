@@ -86,7 +86,7 @@ export class EtcdResponseChecker {
             name,
             `${is}, but revision ${floor} was known before the call`,
           );
-        this.history.when(header, () => this.#check(call, header, shown, is));
+        this.history.when(header, () => this.#check(call, { header, known }, shown, is));
       },
       failed: ({ message, mayHaveWritten }) => {
         const is = `${what()}: ${message}`;
@@ -106,7 +106,7 @@ export class EtcdResponseChecker {
 
   #check(
     { step, revision }: ObservedEtcdCall,
-    header: number,
+    { header, known }: Readonly<Record<'header' | 'known', number>>,
     shown: EtcdModelResponse,
     is: string,
   ): void {
@@ -114,10 +114,12 @@ export class EtcdResponseChecker {
     const { states, events } = model;
     const actual = toComparableJson(shown);
     // A correct response either belongs to the write that created this revision, or to a call that wrote nothing. Try
-    // the write first.
+    // the write first. A call cannot have created a revision that was known before it began.
     const made = runEtcdModelOperation(step, states[header - 1] ?? new Map(), header);
     const hasWritten =
-      made.events.length > 0 && toComparableJson(made.events) === toComparableJson(events[header]);
+      header > known &&
+      made.events.length > 0 &&
+      toComparableJson(made.events) === toComparableJson(events[header]);
     if (hasWritten && revision === undefined && toComparableJson(made.shown) === actual) {
       const other = this.#claimed.get(header);
       if (other !== undefined)

@@ -131,6 +131,7 @@ export class LinearizabilityChecker implements InvariantChecker {
   }
 
   finished(): void {
+    this.shown.finished();
     let latest: SignedRequest | undefined;
     for (const digest of this.#executed.keys()) {
       const asked = this.#asked.get(digest);

@@ -1,10 +1,11 @@
 /**
- * C5, C9, X1: checks the values that the client library returns for the keys below. Each result names an
- * entry, and must have the key's value after that entry. The entry must be at least as new as any that an honest node
- * had executed when the read began. This rules out overwritten and expired values.
+ * C5, C9, X1: checks the values that clients read, against the history of each key. An answer names an entry, which must
+ * be at least as new as any that was executed or acknowledged when the read began. It shows one state: within or after
+ * that entry, or after a later one, because a traitor can copy a true result and lower its index.
  */
 import { toHex, utf8 } from '../../../../src/base/bytes.ts';
-import type { GetAnswer } from '../../../../src/client/api.ts';
+import { limits } from '../../../../src/base/limits.ts';
+import type { GetAnswer, Provenance } from '../../../../src/client/api.ts';
 import { revisionIndex, revisionOrder } from '../../../../src/client/answers.ts';
 import { InvariantViolation } from './checker.ts';
 import type { KeyValueModelItem, KeyValueModel } from './model.ts';
@@ -13,27 +14,32 @@ export const WATCHED_KEYS: readonly string[] = ['told 0', 'told 1'];
 export const BURST_PREFIX = 'burst ';
 export const BURST_KEYS: readonly string[] = [0, 1, 2].map((number) => BURST_PREFIX + number);
 
-interface Version {
-  /** The entry that changed the key. */
+/** A state: that after so many writes of an entry. Values expire before its first write. */
+interface Position {
   readonly index: number;
-  /** The key's values before, between and after the commands of the entry. */
-  readonly cells: readonly (KeyValueModelItem | null)[];
+  readonly writes: number;
 }
+
+interface Version extends Position {
+  readonly cell: KeyValueModelItem | null;
+}
+
+type ShownValue = Pick<GetAnswer, 'value' | 'revision' | 'expiresAtMs'>;
 
 /** Checks the result of one read. The caller must obtain this function when the read begins. */
 export type ReadResultCheck = (answer: GetAnswer) => void;
 
 export class ReadValueChecker {
   readonly name = 'linearizable';
-  readonly #versions = new Map<string, Version[]>(
-    [...WATCHED_KEYS, ...BURST_KEYS].map((key) => [key, [{ index: 0, cells: [null] }]]),
-  );
+  /** By the key in hex, oldest first. */
+  readonly #versions = new Map<string, Version[]>();
   /**
    * Deferred checks of answers that name an entry that no honest node has executed yet (C7), keyed by that entry's
    * index.
    */
   readonly #waiting = new Map<number, (() => void)[]>();
   #highest = 0;
+  #acknowledged = 0;
   #checked = 0;
 
   get tallies(): Readonly<Record<string, number>> {
@@ -43,53 +49,121 @@ export class ReadValueChecker {
   /** Called after an honest node and the model have executed an entry. */
   executed(index: number, timestamp: number, { written }: KeyValueModel): void {
     this.#highest = index;
-    for (const [key, versions] of this.#versions) {
-      const last = versions.at(-1)?.cells.at(-1) ?? null;
-      const hasExpired = (last?.expiresAtMs ?? Infinity) <= timestamp;
-      const made = written.filter(([at]) => at === toHex(utf8(key))).map(([, cell]) => cell);
-      if (hasExpired || made.length > 0)
-        versions.push({ index, cells: [hasExpired ? null : last, ...made] });
+    for (const versions of this.#versions.values())
+      if ((versions.at(-1)?.cell?.expiresAtMs ?? Infinity) <= timestamp)
+        versions.push({ index, writes: 0, cell: null });
+    for (const [at, [key, cell]] of written.entries()) {
+      const versions = this.#versions.get(key) ?? [];
+      this.#versions.set(key, versions);
+      versions.push({ index, writes: at + 1, cell });
     }
     for (const check of this.#waiting.get(index) ?? []) check();
     this.#waiting.delete(index);
   }
 
-  reads(key: string): ReadResultCheck {
-    const least = this.#highest;
-    return (answer) => {
+  /** C7: later reads must include this answer's entry, even if no node has executed it yet. */
+  acknowledged({ index }: Pick<Provenance, 'index'>): void {
+    this.#acknowledged = Math.max(this.#acknowledged, Number(index));
+  }
+
+  /** A read in a transaction is always in the log, so its index is exact. */
+  reads(key: string, kind: 'read' | 'transaction' = 'read'): ReadResultCheck {
+    const check = this.readsTogether([key], kind);
+    return (answer) => check(answer, [answer]);
+  }
+
+  /** The same for an answer that has a value for each of the keys. */
+  readsTogether(
+    keys: readonly string[],
+    kind: 'read' | 'transaction' = 'read',
+  ): (answer: Pick<Provenance, 'index'>, values: readonly ShownValue[]) => void {
+    const least = Math.max(this.#highest, this.#acknowledged);
+    return (answer, values) => {
       const index = Number(answer.index);
-      const shown = textOf(answer);
-      const is = `a client reads ${key} = ${shown} after entry ${index}`;
+      const shown = values.map(textOf).join(' and ');
+      const is = `a client reads ${keys.join(' and ')} = ${shown} after entry ${index}`;
       if (index < least)
         throw new InvariantViolation(
           this.name,
-          `${is}, but entry ${least} had been executed before the read began`,
+          `${is}, but entry ${least} had been executed or acknowledged before the read began`,
         );
       this.#checked++;
+      this.acknowledged(answer);
       this.#when(index, () => {
-        const version = this.#versions.get(key)?.findLast((each) => each.index <= index);
-        const { cells } = version as Version;
-        // A read that went through the log may see the value between two commands of its entry.
-        const right = (version?.index === index ? cells : cells.slice(-1)).map(textOfCell);
-        if (!right.includes(shown))
-          throw new InvariantViolation(this.name, `${is}, and it was ${right.join(', then ')}`);
+        const histories = keys.map((key) => this.#versionsOf(utf8(key)));
+        const changes = histories.flat();
+        const later = kind === 'read' ? changes.filter((each) => each.index > index) : [];
+        // A read cannot be part of an entry that existed before it began.
+        const within =
+          index > least
+            ? [{ index, writes: 0 }, ...changes.filter((each) => each.index === index)]
+            : [];
+        const right = new Set(
+          [...within, endOf(index), ...later.map((each) => endOf(each.index))].map((position) =>
+            histories.map((versions) => textAt(versions, position)).join(' and '),
+          ),
+        );
+        if (!right.has(shown))
+          throw new InvariantViolation(this.name, `${is}, and it was ${[...right].join(', or ')}`);
       });
     };
+  }
+
+  /** An honest node's local read shows exactly the state at its applied index. */
+  readLocally(
+    node: string,
+    key: Uint8Array,
+    applied: number,
+    found: KeyValueModelItem | null,
+  ): void {
+    this.#when(applied, () => {
+      const [shown, right] = [textOfCell(found), textAt(this.#versionsOf(key), endOf(applied))];
+      if (shown !== right)
+        throw new InvariantViolation(
+          'local reads',
+          `${node} returns ${toHex(key)} = ${shown} at its applied index ${applied}, but it was ${right}`,
+        );
+    });
+  }
+
+  /** C7: only the next few entries can be answered before a node has executed them. */
+  finished(): void {
+    for (const index of this.#waiting.keys())
+      if (index > this.#highest + limits.acceptAheadMax)
+        throw new InvariantViolation(
+          this.name,
+          `a client has read entry ${index}, but the last one is ${this.#highest}`,
+        );
   }
 
   /**
    * Whether this is the newest value of a key. X3: an expired value counts as deleted, even before an entry deletes it.
    */
   isNewest(key: string, answer: GetAnswer, nowMs: number): boolean {
-    const cell = this.#versions.get(key)?.at(-1)?.cells.at(-1) ?? null;
+    const cell = this.#versionsOf(utf8(key)).at(-1)?.cell ?? null;
     const hasExpired = (cell?.expiresAtMs ?? Infinity) <= nowMs;
     return textOf(answer) === textOfCell(hasExpired ? null : cell);
+  }
+
+  #versionsOf(key: Uint8Array): readonly Version[] {
+    return this.#versions.get(toHex(key)) ?? [];
   }
 
   #when(index: number, check: () => void): void {
     if (index <= this.#highest) return check();
     this.#waiting.set(index, [...(this.#waiting.get(index) ?? []), check]);
   }
+}
+
+function endOf(index: number): Position {
+  return { index, writes: Infinity };
+}
+
+function textAt(versions: readonly Version[], { index, writes }: Position): string {
+  const version = versions.findLast(
+    (each) => each.index < index || (each.index === index && each.writes <= writes),
+  );
+  return textOfCell(version?.cell ?? null);
 }
 
 function textOfCell(cell: KeyValueModelItem | null): string {
@@ -99,7 +173,7 @@ function textOfCell(cell: KeyValueModelItem | null): string {
   return `${shown} of ${revision.index}.${revision.order} until ${expiresAtMs}`;
 }
 
-function textOf({ value, revision: of, expiresAtMs }: GetAnswer): string {
+function textOf({ value, revision: of, expiresAtMs }: ShownValue): string {
   const revision = { index: Number(revisionIndex(of)), order: revisionOrder(of) };
   return textOfCell(value === null ? null : { value, revision, expiresAtMs });
 }

@@ -120,21 +120,21 @@ export class BurstWorkload {
 
   async #scan(options: CallOptions): Promise<void> {
     const { world, library } = this.#deps;
-    const checks = new Map(
-      BURST_KEYS.map((key) => [key, world.checkers.requests.shown.reads(key)]),
-    );
+    const check = world.checkers.requests.shown.readsTogether(BURST_KEYS);
     const page = await world.checkers.outcomes.trackRead(
       this.#id,
       library.scanPage({ prefix: BURST_PREFIX }, options),
     );
-    for (const [key, check] of checks)
-      check({ ...page, ...(page.items.find((item) => fromUtf8(item.key) === key) ?? MISSING) });
+    check(
+      page,
+      BURST_KEYS.map((key) => page.items.find((item) => fromUtf8(item.key) === key) ?? MISSING),
+    );
   }
 
   /** Compares a key with a value that it never has, puts or deletes it, and reads it back. */
   async #transaction(name: string, bytes: number, options: CallOptions): Promise<void> {
     const { world, library } = this.#deps;
-    const check = world.checkers.requests.shown.reads(name);
+    const check = world.checkers.requests.shown.reads(name, 'transaction');
     const put = this.#put(name);
     const { key } = put;
     const relation = this.#random.pick(['equal', 'not-equal'] as const);

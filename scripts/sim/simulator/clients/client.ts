@@ -96,7 +96,7 @@ export class SimClient implements HonestSimClient {
   #numbering: SequenceNumberAllocator;
   /** The requests in flight, the lowest sequence number first. */
   readonly #inFlight = new Map<Hash, InFlightRequest>();
-  readonly #reads = new Map<string, PendingLocalRead>();
+  readonly #reads = new Map<string, PendingLocalRead & { readonly query: SimQuery }>();
   #leader: NodeId;
   #paused = false;
   #isRetired = false;
@@ -235,7 +235,7 @@ export class SimClient implements HonestSimClient {
       ? { type: 'state' }
       : { type: 'get', key: this.#workload.someKey() };
     const read = makeRead(encodeQuery(query));
-    this.#reads.set(read.statement.nonce, checkers.localReads.asked(node));
+    this.#reads.set(read.statement.nonce, { ...checkers.localReads.asked(node), query });
     send(node, encodeClientMessage(read));
   }
 
@@ -283,7 +283,10 @@ export class SimClient implements HonestSimClient {
         if (asked?.node !== from || !isHonest(from)) return;
         const result = decodeQueryResult(message.result);
         if (!result.ok) throw new InvariantViolation('answers', `${from}: ${result.reason}`);
-        return this.#deps.checkers.localReads.answered(asked, applied, result.value);
+        const { localReads, requests } = this.#deps.checkers;
+        if (asked.query.type === 'get' && result.value.type === 'get')
+          requests.shown.readLocally(from, asked.query.key, applied, result.value.found);
+        return localReads.answered(asked, applied, result.value);
       }
       case 'refusal': {
         const { code, detail } = message.body;
