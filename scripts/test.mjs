@@ -84,7 +84,7 @@ if (chosenParts?.some((name) => !isAll || !PART_NAMES.includes(name))) {
 // Each process would read these certificates for a tenth of a second. Only the tests that install packages need them.
 process.env['TANGAROA_TEST_EXTRA_CA_CERTS'] ??= process.env['NODE_EXTRA_CA_CERTS'] ?? '';
 delete process.env['NODE_EXTRA_CA_CERTS'];
-// Each `npm run check` tries new values in the properties, and new samples.
+// Each `npm run check` tries new values in the properties, new samples, and new seeds of the simulator.
 if (isAll) process.env['TANGAROA_PROPERTY_SEED'] ??= String(randomInt(2 ** 31));
 const all = new Checks(Number(minutes) * 60_000);
 if (isAll && (chosenParts ?? PART_NAMES).some((name) => name in TEST_PARTS))
@@ -116,8 +116,16 @@ function runPart(checks, part) {
   // A shorter run would not detect memory leaks.
   if (part === 'fuzzer')
     return checks.run(script('fuzzer', 'fuzz', '--minutes', '8'), { inherit: true });
+  return runSeeds(checks);
+}
+
+/** @param {Checks} checks */
+function runSeeds(checks) {
+  const from = process.env['TANGAROA_PROPERTY_SEED'];
+  const command = `npm run check --${isFull ? ' --full' : ''} --part seeds`;
+  console.log(`to repeat the drawn seeds: TANGAROA_PROPERTY_SEED=${from} ${command}`);
   const seeds = SEED_RUNS.map(({ name, flags, usual, full }) =>
-    script(name, 'sim', ...flags, `--seeds=${isFull ? full : usual}`),
+    script(name, 'sim', ...flags, `--from=${from}`, `--seeds=${isFull ? full : usual}`),
   );
   return runEach(checks, seeds, { inherit: true });
 }

@@ -32,16 +32,14 @@ export const TEST_PARTS = {
 
 export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...Object.keys(TEST_PARTS)];
 
-/** The simulator's runs in the part `seeds`, with their numbers of seeds. */
+/** The simulator's runs in the part `seeds`, with their numbers of seeds. Each check draws the first seed. */
 export const SEED_RUNS = [
   { name: 'seeds', flags: [], usual: 16, full: 46 },
-  { name: 'calm seeds', flags: ['--calm', '--from=10'], usual: 6, full: 50 },
-  // test/sim/load.test.ts has the seeds 1, 11 and 15.
-  { name: 'load seeds', flags: ['--load', '--from=2'], usual: 2, full: 8 },
-  // test/sim/censorship.test.ts has the seed 2.
-  { name: 'censorship seeds', flags: ['--censorship', '--from=3'], usual: 2, full: 20 },
+  { name: 'calm seeds', flags: ['--calm'], usual: 6, full: 50 },
+  { name: 'load seeds', flags: ['--load'], usual: 2, full: 8 },
+  { name: 'censorship seeds', flags: ['--censorship'], usual: 2, full: 20 },
   { name: 'catch-up seeds', flags: ['--catch-up'], usual: 4, full: 40 },
-  // The nine seeds have each pending operation once. Each takes a minute.
-  { name: 'schedules by term', flags: ['--terms=3', '--from=19'], usual: 2, full: 9 },
+  // Nine consecutive seeds have each pending operation once. Each takes a minute.
+  { name: 'schedules by term', flags: ['--terms=3'], usual: 2, full: 9 },
   { name: 'seeds of plain Raft', flags: ['--protocol=raft'], usual: 10, full: 41 },
 ];
