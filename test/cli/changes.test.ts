@@ -290,10 +290,18 @@ describe('member', () => {
 
 test('leader transfer hands over to the named node, or to the next one', async () => {
   expect(await stage.out('leader', 'transfer', 'n3')).toBe('epoch 1: n3 leads\n');
-  expect(await stage.out('leader', 'transfer')).toBe('epoch 2: n2 leads\n');
+  expect(await stage.out('leader', 'transfer')).toBe('epoch 2: n4 leads\n');
   expect((await stage.run('leader', 'transfer', 'n9')).err).toContain(
     'choose one of n1, n2, n3, n4',
   );
+});
+
+test('leader transfer names the node that really leads, and fails if another one was named', async () => {
+  stage.cluster.node(2).stop();
+  expect(await stage.out('leader', 'transfer')).toBe('epoch 1: n3 leads\n');
+  const { code, out, err } = await stage.run('leader', 'transfer', 'n2');
+  expect([code, out]).toEqual([6, '']);
+  expect(err).toContain('n2 has not taken over in epoch 2: n3 leads');
 });
 
 describe('join', () => {

@@ -5,7 +5,7 @@ import {
   leaveJointConfiguration,
   type ConfigurationChange,
 } from '../../src/consensus/model/change.ts';
-import type { Configuration } from '../../src/consensus/model/configuration.ts';
+import { leaderRotation, type Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeCluster, type FakeClusterOptions } from './fake-cluster.ts';
 
 const SOON_MS = 50;
@@ -29,9 +29,18 @@ export class ReconfigurableFakeCluster extends FakeCluster {
     const wanted = this.leader.changes.find(
       ({ configuration }) => configuration.epoch === epoch + 1,
     );
-    if (wanted !== undefined && !this.ignores(wanted)) return this.enter(wanted.configuration);
+    if (wanted !== undefined && !this.ignores(wanted)) return this.#apply(wanted.configuration);
     const isThere = target?.every((id) => this.nodes.some((node) => node.id === id && node.up));
     if (this.steps && isThere === true) this.step();
+  }
+
+  /** E1: the first candidate that runs is elected. */
+  #apply(next: Configuration): void {
+    this.enter(next);
+    const [leader] = leaderRotation(next).flatMap((id) =>
+      this.nodes.filter((node) => node.id === id && node.up),
+    );
+    if (leader !== undefined && leader !== this.leader) this.elect(leader);
   }
 
   step(): void {

@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts';
 import { sanitize } from '../../base/text.ts';
 import { buildClusterView, type NodeReport } from '../../client/status.ts';
 import { epochOfCurrentKey, findPromotedStandby } from '../../consensus/model/configuration.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import type { NodeId, Epoch } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import {
   confirmedCommitIndex,
@@ -117,6 +117,17 @@ export async function fetchClusterStatus(
   timeoutMs?: number,
 ): Promise<ClusterStatus> {
   return recheckLaggingNodes(session, await queryNodes(session, timeoutMs), timeoutMs);
+}
+
+/** Waits until the nodes confirm a leader of this epoch or a later one. Returns null after the command's timeout. */
+export async function waitForLeader(session: CliSession, epoch: Epoch): Promise<NodeId | null> {
+  const untilMs = performance.now() + session.flags.timeout;
+  do {
+    const confirmed = confirmedLeaderAndTerm(await queryNodes(session));
+    if (confirmed.epoch >= epoch && confirmed.leader !== null) return confirmed.leader;
+    await sleep(SETTLE_MS, undefined, { signal: session.call.signal });
+  } while (performance.now() < untilMs);
+  return null;
 }
 
 async function queryNodes(session: CliSession, timeoutMs?: number): Promise<ClusterStatus> {

@@ -11,6 +11,7 @@ import type { JsonFlags } from '../flags.ts';
 import { changeWarnings } from './configuration.ts';
 import { ProgressLine } from './progress.ts';
 import { joinLines, printResult } from './text.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 
 export function describeJoiningNode({ node, caughtUp, lacks }: Joining): string {
   if (lacks === null) return `${node} is ready`;
@@ -43,14 +44,18 @@ export class ChangeProgressPrinter extends ProgressLine {
     this.#history = history;
   }
 
-  async printStep(step: ChangeStep): Promise<void> {
+  /** `leader` is the result of a transfer of the leadership. */
+  async printStep(step: ChangeStep, leader: NodeId | null = null): Promise<void> {
     if (step.type === 'joining') return this.#progress(step.nodes);
     await this.clear();
     const { type, epoch } = step;
     const history = this.#history();
     const before = history[type === 'epoch' ? epoch - 1 : (this.#joint ?? epoch)];
     const after = history[epoch];
-    const changes = before && after ? describeConfigChanges(before, after) : [];
+    const changes =
+      before && after
+        ? describeConfigChanges(before, { ...after, first: leader ?? after.first })
+        : [];
     // A change of voters is printed when it begins and when it ends. Any other change is printed only once, in its
     // `epoch` step.
     const isUnreported = type === 'epoch' || this.#joint !== null;
