@@ -109,6 +109,13 @@ describe('reports of a lying node', () => {
     expect(read(parseStatusReport(json))).toEqual(expected);
   });
 
+  test('list every member of the largest cluster, but not endlessly many', () => {
+    const linksOf = (length: number) =>
+      parseStatusReport({ links: Array.from({ length }, (_, at) => ({ peer: `n${at}` })) }).links;
+    expect(linksOf(limits.membersMax)).toHaveLength(limits.membersMax);
+    expect(linksOf(9_000)).toHaveLength(256);
+  });
+
   test('cannot fill the screen', () => {
     const evidence = Array.from({ length: 9_000 }, () => evidenceOf('n1'));
     const { core } = parseStatusReport({ core: { evidence, role: 'x'.repeat(9_000) } });
