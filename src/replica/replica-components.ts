@@ -127,7 +127,7 @@ function createPeerSide<M extends AnyPeerMessage>(
   { onIdle, onEvent, onFailure }: ComponentCallbacks<M>,
   writer: GroupCommitWriter,
 ): PeerSide<M> {
-  const { members, clients, parameters } = deps.configuration;
+  const { members, voters, clients, parameters } = deps.configuration;
   const rateLimiter = new PeerRateLimiter(parameters);
   const others = members.map(({ id }) => id).filter((id) => id !== deps.self);
   const outbox = new PeerOutbox<M>({ others }, deps);
@@ -140,7 +140,7 @@ function createPeerSide<M extends AnyPeerMessage>(
     onIdle,
     onFailure: (error) => onFailure('store-failed', error),
   });
-  const shareBytes = shareBytesOf(parameters.capacityBytes, members.length);
+  const shareBytes = shareBytesOf(parameters.capacityBytes, voters.length);
   const stuckVoters = new StuckVoterDetector({
     ...deps,
     status: () => deps.core.status(),
