@@ -8,6 +8,14 @@ const LONG = new DataView(new ArrayBuffer(8));
 
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
+
+  /** It has no stack trace, because one entry can have 100,000 malformed commands, and traces would dominate their cost. */
+  constructor(message?: string, options?: ErrorOptions) {
+    const limit: unknown = Reflect.get(Error, 'stackTraceLimit');
+    Reflect.set(Error, 'stackTraceLimit', 0);
+    super(message, options);
+    Reflect.set(Error, 'stackTraceLimit', limit);
+  }
 }
 
 /** A later release wrote the input. It is not damaged, so it must not be repaired or deleted. */

@@ -1,7 +1,7 @@
 /** Tests numbers at the limits of their layouts, and the shared buffer for bytes that are only read once. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decode, ByteReader } from '../../src/base/binary.ts';
+import { decode, ByteReader, DecodeError } from '../../src/base/binary.ts';
 import { WRITER_BUFFER_BYTES_MAX, ByteWriter } from '../../src/base/writer.ts';
 
 /** A reader in the middle of a larger buffer, which is the usual case. */
@@ -99,4 +99,9 @@ describe('ByteWriter.withShared', () => {
     ).toThrow();
     expect(lengthOf(3)).toBe(3);
   });
+});
+
+test('a DecodeError takes no stack trace, and other errors still do', () => {
+  expect(new DecodeError('truncated').stack).toMatch(/^\w+: truncated$/u);
+  expect(new Error('bug').stack).toContain('binary.test.ts');
 });
