@@ -86,6 +86,7 @@ export class TangaroaAdversary {
       if (!isSnapshotFrame(frame)) this.#coordinator.overhear(from, to, frame);
     };
     network.splits = (from, to, frame) => this.#twins.splits(from, to, frame);
+    network.announces = (from, to) => this.#traitors.get(from)?.announcedTo(to);
     const read = (frame: Uint8Array): PeerMessage | null => this.#coordinator.readAny(frame);
     handNetworkToScripts(network, this.#sim, { traitors: this.#traitors, read });
   }

@@ -5,7 +5,7 @@ import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import type { Verified } from '../../src/consensus/model/verified.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
-import type { Links } from '../../src/replica/ports.ts';
+import type { Links, PeerFeature } from '../../src/replica/ports.ts';
 import { decodeNodeToClientMessage, encodeNodeToClientMessage } from '../../src/wire/client.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import {
@@ -282,6 +282,13 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
     for (const { attack } of this.#active('onNetwork'))
       delayMs += attack.onNetwork?.(message, from, to, this.me) ?? 0;
     return delayMs;
+  }
+
+  /** The features that an attack announces to a peer; undefined for the true ones. */
+  announcedTo(peer: NodeId): ReadonlySet<PeerFeature> | undefined {
+    if (this.#core === null) return undefined;
+    for (const { attack } of this.#active('onAnnounce')) return attack.onAnnounce?.(peer, this.me);
+    return undefined;
   }
 
   overhear(from: NodeId, to: ProcessAddress, message: M): void {

@@ -25,7 +25,7 @@ export interface AttackCatalogue {
   readonly onAnswers: readonly { readonly name: string; readonly tries: string }[];
   /** Attacks on watches, used only in runs in which clients watch keys. */
   readonly onWatches: readonly { readonly name: string; readonly tries: string }[];
-  /** Attacks that no seed draws. They run only by name. */
+  /** Attacks that run only by name, or in a mode that names them. */
   readonly variants: readonly { readonly name: string; readonly tries: string }[];
 }
 

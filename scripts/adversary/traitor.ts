@@ -48,6 +48,15 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
     return needsNoVote === true || this.coordinator.traitors.includes(this.id);
   }
 
+  /** M6: nodes take a message only from its signer, so an accomplice's message goes over that accomplice's links. */
+  override send(to: NodeId | 'all', message: PeerMessage): void {
+    const { signer } = message.signed;
+    const accomplice =
+      signer === this.id ? undefined : this.allTraitors.find(({ id }) => id === signer);
+    if (accomplice === undefined) super.send(to, message);
+    else accomplice.send(to, message);
+  }
+
   get signer(): NodeSigner {
     return this.coordinator.signer(this.id);
   }

@@ -1,4 +1,4 @@
-/** Special cases of other attacks, under the names that the lab gives them. Seeds draw the general attacks instead. */
+/** Attacks that storms do not draw. Most are special cases of other attacks, under the names that the lab gives them. */
 import type { TangaroaAttackDescriptor } from '../traitor.ts';
 import { falseAcknowledgementAttack } from './false-replies.ts';
 import { poisonedFetchAttack } from './fetch.ts';
@@ -6,6 +6,7 @@ import { forgedBaseAttack, forgedForkAttack } from './fetch-elections.ts';
 import { makeEquivocationAttack, type EquivocationStyle } from './leader-equivocation.ts';
 import { invalidEntryAttack } from './leader-invalid-entries.ts';
 import { excludeVotersAttack } from './leader-neglect.ts';
+import { PROGRESS_ATTACKS } from './progress.ts';
 
 /** Two chains in one term, beginning with its first entry. */
 export const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
@@ -59,4 +60,5 @@ export const ATTACK_VARIANTS: readonly TangaroaAttackDescriptor[] = [
   },
   forgedForkAttack,
   forgedBaseAttack,
+  ...PROGRESS_ATTACKS,
 ];

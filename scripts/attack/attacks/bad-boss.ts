@@ -171,6 +171,14 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     raft: [abusiveLeaders.raftDelayRequestsAttack(0)],
   },
   {
+    name: 'take-turns',
+    tries:
+      'the leader serves for a while, and then names an accomplice or itself as its successor (try --nodes 7 --rogues 2)',
+    holds: 'a leader can resign only in favour of the next candidate (S1, E1)',
+    by: 'leader',
+    tangaroa: ['take-turns'],
+  },
+  {
     name: 'quit',
     tries: 'the leader resigns as soon as it leads, every time',
     holds: 'the next candidate leads the next term at once, without a timeout (S1, E1)',

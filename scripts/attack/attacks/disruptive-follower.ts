@@ -51,6 +51,15 @@ export const DISRUPTIVE_FOLLOWER_ATTACKS: readonly MemberAttack[] = [
     raft: [raftResignAttack],
   },
   {
+    name: 'relay-first',
+    tries:
+      "a member passes the leader's messages on to a voter, so that the originals look like replays, and demands a new leader",
+    holds:
+      'a node takes a message only from its signer (M6), so it charges only the member that relays it (L2)',
+    by: 'follower',
+    tangaroa: ['relay-first', 'want-terms'],
+  },
+  {
     name: 'false-evidence',
     tries:
       'a member presents true statements of honest nodes as evidence against them, and misquotes their leader',

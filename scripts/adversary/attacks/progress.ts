@@ -1,0 +1,119 @@
+/** Attacks that aim at the leadership without breaking anything else. The seeds of `--progress` draw them. */
+import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
+import type { AppendEntries } from '../../../src/consensus/model/message.ts';
+import { BASELINE_FEATURES } from '../../../src/replica/features.ts';
+import type { PeerFeature } from '../../../src/replica/ports.ts';
+import { throttle } from '../pace.ts';
+import type { TangaroaAttackDescriptor, Traitor } from '../traitor.ts';
+
+const RESIGN_EVERY_MS = 200;
+
+const takeTurns: TangaroaAttackDescriptor = {
+  name: 'take-turns',
+  tries: 'serves for a while, and then names a traitor as its successor (S1, E1)',
+  make: (me) => {
+    let led = { term: 0, sinceMs: 0 };
+    return {
+      onTick: throttle(RESIGN_EVERY_MS, () => {
+        const { role, term, backoff } = me.status;
+        if (role !== 'leader') return;
+        if (led.term !== term) led = { term, sinceMs: me.nowMs };
+        const { requestTimeoutMs } = me.coordinator.configuration.parameters;
+        if (me.nowMs - led.sinceMs < requestTimeoutMs * 2 ** backoff) return;
+        const wanted = me.coordinator.nextTraitorTerm(term + 1);
+        me.log(`resigns in favour of ${me.coordinator.candidateOf(wanted)}`);
+        me.send('all', me.forge.resignation(me.id, term, wanted));
+      }),
+    };
+  },
+};
+
+/** A receiver charges the traitor for what it relays (L2), so larger entries travel only in answers to a fetch. */
+const RELAYED_BYTES_MAX = 10_000;
+const INVENTED = { index: 1_000_000 as LogIndex, hash: 'ab'.repeat(32) as Hash };
+
+const UNICAST = new Set([
+  'vote',
+  'vote-refusal',
+  'proof',
+  'forward',
+  'forward-change',
+  'fetch-entries',
+  'entries',
+  'succession',
+]);
+
+function victimOf({ coordinator, status }: Traitor): NodeId | undefined {
+  return coordinator.honest.findLast((id) => id !== coordinator.candidateOf(status.term));
+}
+
+function isLarge({ entries }: AppendEntries): boolean {
+  return entries.some(({ payload }) => payload.length > RELAYED_BYTES_MAX);
+}
+
+const relayFirst: TangaroaAttackDescriptor = {
+  name: 'relay-first',
+  tries:
+    "passes honest nodes' messages on to a voter before the originals arrive, so that it throttles their signers (M6, L2)",
+  make: (me) => {
+    const relaysAllKinds = me.random.chance(1, 2);
+    let luredIn = 0;
+    return {
+      // The invented position makes the victim fetch from the traitor. From then on it takes late answers.
+      onTick: () => {
+        const [{ term, leader }, victim] = [me.status, victimOf(me)];
+        if (luredIn === term || leader === null || victim === undefined) return;
+        luredIn = term;
+        me.send(victim, me.forge.response(me.id, term, INVENTED));
+      },
+      onOverhear: (from, to, message) => {
+        if (me.coordinator.isTraitor(from)) return;
+        // A broadcast is overheard once for each receiver.
+        if (to !== me.id && !UNICAST.has(message.kind)) return;
+        const victim = to === me.id ? victimOf(me) : (to as NodeId);
+        if (victim === undefined || victim === from) return;
+        if (message.kind === 'append-entries') {
+          const body = {
+            entries: message.entries,
+            headers: [],
+            leader: message.signed,
+            commit: null,
+          };
+          if (body.entries.length > 0)
+            me.send(victim, me.forge.body(me.id, { kind: 'entries', body }));
+          if (isLarge(message)) return;
+        } else if (!relaysAllKinds) return;
+        me.log(`relays a message of ${from} to ${victim}: ${message.kind}`);
+        me.send(victim, message);
+      },
+    };
+  },
+};
+
+/** Releases have added the features in this order. */
+const RELEASES: readonly ReadonlySet<PeerFeature>[] = [0, 2, 6, Infinity, Infinity].map(
+  (count) => new Set(BASELINE_FEATURES.slice(0, count)),
+);
+
+const falseRelease: TangaroaAttackDescriptor = {
+  name: 'false-release',
+  tries: 'announces another release to each peer (K3, A9)',
+  needsNoVote: true,
+  make: (me) => {
+    const announced = new Map<NodeId, ReadonlySet<PeerFeature>>();
+    return {
+      onAnnounce: (to) => {
+        const features = announced.get(to) ?? me.random.pick(RELEASES);
+        if (!announced.has(to)) me.log(`announces ${features.size} features to ${to}`);
+        announced.set(to, features);
+        return features;
+      },
+    };
+  },
+};
+
+export const PROGRESS_ATTACKS: readonly TangaroaAttackDescriptor[] = [
+  takeTurns,
+  relayFirst,
+  falseRelease,
+];
