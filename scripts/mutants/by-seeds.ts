@@ -364,6 +364,32 @@ export const SEED_MUTANTS: readonly Mutant[] = [
   }),
   ...TAMPERING_MUTANTS,
   {
+    name: 'leader-chooses-successor',
+    rule: 'S1',
+    why: 'two faulty leaders cannot take turns',
+    edits: [
+      [
+        'if (wanted === s.term + 1) suspectLeader',
+        'if (wanted < s.term + s.leaderOrder.length) suspectLeader',
+      ],
+    ],
+    seeds: 10,
+    fixed: { mode: { name: 'progress' }, nodes: 7, attacks: ['take-turns'], stormMs: 0 },
+  },
+  {
+    name: 'relayed-entries-accepted',
+    rule: 'M6, L2',
+    why: 'a follower cannot make a voter throttle an honest leader',
+    edits: [
+      [
+        'if (signer !== from) return false;',
+        "if (signer !== from && message.kind !== 'append-entries') return false;",
+      ],
+    ],
+    seeds: 20,
+    fixed: { mode: { name: 'progress' }, nodes: 4, attacks: ['relay-first'], stormMs: 0 },
+  },
+  {
     name: 'epoch-proof-keeps-term',
     rule: 'M4',
     why: 'a node that has missed the last term of an epoch does not take its end for a fork',

@@ -14,11 +14,14 @@ import type {
   SimMode,
   SimPlan,
   SimPlanOverrides,
+  SimProgressPlan,
 } from './plan.ts';
 import type { SeedContext } from './runtime.ts';
 import { runStorm } from './storm-run.ts';
 import { toTermsPlan } from './terms/plan.ts';
 import { runSchedules } from './terms/search.ts';
+import { drawProgressPlan } from './progress/plan.ts';
+import { runProgress } from './progress/run.ts';
 
 /** The options of the command that some mode refuses. Without `protocol`, a mode runs only Tangaroa. */
 export const MODE_OPTIONS = [
@@ -97,6 +100,13 @@ export const SIM_MODES: Readonly<Record<SimMode['name'], SimModeDefinition>> = {
     nodesMin: 4,
     plan: (source) => toCatchUpPlan(honestPlan(source), source.generator('catch-up')),
     run: ({ play, plan }) => play((world) => runCatchUp(world, plan.catchUp as SimCatchUpPlan)),
+  },
+  progress: {
+    what: 'every seed has traitors on a timely network, often after a storm, and checks each step of the argument for progress',
+    options: ['traitors', 'attacks', 'storm', 'snapshots', 'without', 'shrink'],
+    nodesMin: 4,
+    plan: ({ storm, fixed, generator }) => drawProgressPlan(storm, fixed, generator('progress')),
+    run: ({ play, plan }) => play((world) => runProgress(world, plan.progress as SimProgressPlan)),
   },
   terms: {
     what: 'every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3)',

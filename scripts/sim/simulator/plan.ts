@@ -86,6 +86,8 @@ export interface SimPlan {
   readonly censorship?: SimCensorshipPlan;
   /** Set in a catch-up seed, which has no fault phase either. */
   readonly catchUp?: SimCatchUpPlan;
+  /** Set in a progress seed, whose network is timely after the fault phase, if it has one. */
+  readonly progress?: SimProgressPlan;
   /** Set in a seed that plays schedules by term in place of a fault phase. */
   readonly terms?: SimTermsPlan;
 }
@@ -114,6 +116,17 @@ export interface SimCensorshipPlan {
   readonly fillsShares: boolean;
 }
 
+export interface SimProgressPlan {
+  /** What frames between honest nodes take longer than those of traitors. */
+  readonly distanceMs: number;
+  /** An honest voter with slow links and a slow disk. */
+  readonly slow: NodeId | null;
+  /** An honest voter that is down until the network is timely, and then catches up. */
+  readonly absent: NodeId | null;
+  /** Whether a further client writes several MB a second for a while. */
+  readonly hasLargeWrites: boolean;
+}
+
 export interface SimCatchUpPlan {
   /** The bandwidth and the one-way delay of the returning node's link, and the share of it that writes use. */
   readonly linkBytesPerMs: number;
@@ -139,7 +152,7 @@ export interface SimLoadPlan {
 
 /** What kind of run a seed is. `modes.ts` defines each. */
 export type SimMode =
-  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' }
+  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' }
   /** Searches the schedules of up to so many terms, or plays this one. */
   | { readonly name: 'terms'; readonly terms: number | Schedule };
 

@@ -66,6 +66,14 @@ export const CHECKER_DESCRIPTIONS = {
   calm: 'with --calm: a cluster without a faulty node holds no election, and no entry or query stalls a node, whatever clients and administrators do',
   censorship:
     'with --censorship: a client that the leader singles out is answered within 5 election timeouts, whatever other clients do',
+  'honest terms':
+    "with --progress: on a timely network, no honest voter is the first to give up an honest candidate's term",
+  backoff:
+    'with --progress: on a timely network, timeouts double at most f+1 times, and halve in each stable period of an honest leader',
+  'timely writes':
+    'with --progress: on a timely network, a write waits at most 5 election timeouts, with their backoff, for each faulty candidate',
+  'timely changes':
+    'with --progress: a change that the administrators sign takes effect within the same time',
   liveness:
     'after the faults every request is answered, and all honest nodes reach the same state, within the bound; a node that is behind catches up within a few timeouts',
   promises: 'plain Raft: a vote and a term are durable before a message reveals them',

@@ -1,0 +1,70 @@
+/** The plan of a progress seed. It has all f traitors, so the cluster may need every honest voter. */
+import type { Random } from '../../../../src/base/random.ts';
+import { faultsTolerated } from '../../../../src/consensus/model/quorum.ts';
+import { PROGRESS_ATTACKS } from '../../../adversary/attacks/progress.ts';
+import { randomAttackTrigger } from '../../../adversary/random-plans.ts';
+import { reconfigurationPlanWith } from '../faultless-plan.ts';
+import { NO_NETWORK_FAULTS } from '../network.ts';
+import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from '../plan.ts';
+import type { SimSnapshotPlan } from '../snapshot-plan.ts';
+
+/** The cost of a run grows with the square of its size. So large clusters are rare, and write and take snapshots less often. */
+const SIZES = [4, 4, 4, 4, 4, 4, 4, 5, 6, 7, 7, 7, 7, 8, 9, 10];
+/** One client makes the ordinary load, one times its writes, and one makes the large writes. */
+const CLIENTS = 3;
+
+export function drawProgressPlan(
+  storm: (more: Partial<SimPlanOverrides>) => SimPlan,
+  fixed: SimPlanOverrides,
+  random: Random,
+): SimPlan {
+  const [size, stormMs] = [random.pick(SIZES), random.pick([0, 0, 2_000, 4_000])];
+  const nodes = fixed.nodes ?? Math.max(size, 3 * (fixed.traitors ?? 0) + 1);
+  const drawn = storm({
+    nodes,
+    traitors: fixed.traitors ?? faultsTolerated(nodes),
+    stormMs: fixed.stormMs ?? stormMs,
+    healedDelayMs: NO_NETWORK_FAULTS.delayMsMax,
+    without: ['etcd'],
+  });
+  const further = PROGRESS_ATTACKS.filter(() => random.chance(1, 3) && fixed.attacks === null).map(
+    ({ name }) => ({ name, trigger: randomAttackTrigger(random) }),
+  );
+  // Without faults, only the first candidates ever lead.
+  const leadInARow = random.chance(1, 3);
+  const traitors = drawn.traitors.map((traitor, at) => ({
+    ...traitor,
+    node: leadInARow ? at : traitor.node,
+    attacks: [...traitor.attacks, ...further],
+  }));
+  const honest = genesisNodeNames(nodes).filter((_, at) =>
+    traitors.every(({ node }) => node !== at),
+  );
+  const handicap = honest.length === 0 ? null : random.pick([null, 'slow', 'absent']);
+  const relays = traitors.some(({ attacks }) => attacks.some(({ name }) => name === 'relay-first'));
+  const hasLargeWrites = random.chance(1, 2) && relays && nodes === 4 && !fixed.snapshots;
+  return {
+    ...drawn,
+    traitors,
+    clients: CLIENTS,
+    programs: Math.min(1, drawn.programs),
+    thinkMsMax: Math.max(150 * nodes, drawn.thinkMsMax),
+    // Unlike the library, the simple clients cannot do without sessions while a traitor poses as an old release.
+    sharesKeys: false,
+    syncMsMax: Math.min(5, drawn.syncMsMax),
+    changes: reconfigurationPlanWith(),
+    // The simulator's snapshots have tiny parts, of which large values would make thousands.
+    snapshots:
+      hasLargeWrites || drawn.snapshots === null ? null : spacedOut(drawn.snapshots, nodes),
+    progress: {
+      distanceMs: relays ? 15 : random.pick([0, 0, 15]),
+      slow: handicap === 'slow' ? random.pick(honest) : null,
+      absent: handicap === 'absent' ? random.pick(honest) : null,
+      hasLargeWrites,
+    },
+  };
+}
+
+function spacedOut({ sizes, ...plan }: SimSnapshotPlan, factor: number): SimSnapshotPlan {
+  return { ...plan, sizes: { ...sizes, spacingBytesMin: factor * sizes.spacingBytesMin } };
+}
