@@ -5,11 +5,21 @@ import path from 'node:path';
 import { Point, utils } from '@noble/ed25519';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-directory.ts';
+import { readBackupItems } from '../../src/backup/items.ts';
+import { backupVerifyContextFor } from '../../src/backup/proven-snapshot.ts';
+import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
+import { ByteWriter } from '../../src/base/writer.ts';
+import { utf8 } from '../../src/base/bytes.ts';
+import {
+  APPLIED_POSITION_KEY,
+  APPLIED_POSITION_LAYOUT,
+  toItemDbKey,
+} from '../../src/machine/layout.ts';
 import { signingBytes } from '../../src/consensus/model/signing.ts';
 import { bestNativeEd25519, nativeDigest } from '../../src/platform/native-crypto.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { encodeCompactionRecord } from '../../src/wire/record.ts';
-import { openNodeDatabase } from '../../src/storage/databases.ts';
+import { openNodeDatabase, type NodeDatabase } from '../../src/storage/databases.ts';
 import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
@@ -128,6 +138,13 @@ test('an audit finds a flipped bit, and names its file', async () => {
   await flipped(backup(), '', /^backup$/u);
 });
 
+test('an audit finds a damaged state', async () => {
+  const copy = stage.path('damaged');
+  cpSync(node(), copy, { recursive: true });
+  writeFileSync(path.join(copy, 'state/CURRENT'), 'damage');
+  expect(await stage.fail(3, 'audit', copy)).toContain('state: is damaged');
+});
+
 test('a state that does not follow from the log', async () => {
   const copy = stage.path('copy');
   await stage.start('old', ['node1']);
@@ -144,6 +161,87 @@ test('a state that does not follow from the log', async () => {
     'state: differs from the result of replaying the log',
   );
   rmSync(copy, { recursive: true });
+});
+
+type StateChange = (state: NodeDatabase) => Promise<unknown>;
+
+/** Audits a copy of the node with a changed state. */
+async function auditWith(change: StateChange) {
+  const copy = stage.path('changed');
+  rmSync(copy, { recursive: true, force: true });
+  cpSync(node(), copy, { recursive: true });
+  const { database } = await openNodeDatabase(copy, 'state');
+  await change(database)
+    .then(() => flushMemtable(database))
+    .finally(() => database.close());
+  return stage.run('audit', copy, '--json');
+}
+
+function withApplied(fields: object): StateChange {
+  return (state) => {
+    const applied = APPLIED_POSITION_LAYOUT.decode(
+      APPLIED_POSITION_KEY,
+      state.getSync(APPLIED_POSITION_KEY)!,
+    );
+    return put(
+      state,
+      APPLIED_POSITION_KEY,
+      APPLIED_POSITION_LAYOUT.encode(new ByteWriter(), { ...applied, ...fields }),
+    );
+  };
+}
+
+function renameGreeting(state: NodeDatabase): Promise<void> {
+  const [batch, key] = [state.batch(), toItemDbKey(utf8('greeting'))];
+  batch.put(toItemDbKey(utf8('greetings')), state.getSync(key)!);
+  batch.del(key);
+  return batch.write({ sync: false });
+}
+
+test.each<[string, StateChange]>([
+  ['was built from a different entry', withApplied({ hash: ZERO_HASH })],
+  [
+    'has the same records as a replay of the log, but a different digest',
+    withApplied({ digest: ZERO_HASH }),
+  ],
+  ['differs from the result of replaying the log', renameGreeting],
+  [
+    'differs from the result of replaying the log, first at record 0601',
+    (state) => put(state, Uint8Array.of(6, 1), utf8('extra')),
+  ],
+])('an audit finds a state that %s', async (reason, change) => {
+  const { code, out, err } = await auditWith(change);
+  expect([code, out + err]).toEqual([3, expect.stringContaining(reason)]);
+});
+
+test.each<[string, StateChange]>([
+  ['is older than the snapshot', withApplied({ index: 1 })],
+  ['is empty', (state) => state.clear(ALL_KEYS)],
+])('an audit skips a state that %s, because the node will rebuild it', async (_, change) => {
+  const { code, out } = await auditWith(change);
+  expect([code, JSON.parse(out)]).toMatchObject([0, { state: null }]);
+});
+
+test('B2: a backup is refused if its header is not the signed one', async () => {
+  const copy = stage.path('redated');
+  cpSync(backup(), copy, { recursive: true });
+  const { last, checkpoints } = await openBackup(copy);
+  const header = { ...last.header, timestamp: last.header.timestamp + 1 };
+  writeFileSync(
+    path.join(copy, 'backup'),
+    encodeCompactionRecord({ header, checkpoints }, nativeDigest),
+  );
+  await expect(openBackup(copy)).rejects.toThrow('is not signed by enough voters');
+});
+
+test("another state machine's records are neither read as keys, nor combined with them", async () => {
+  const own = await openBackup(backup());
+  const other = { ...own, machine: 'counter-1' };
+  const reason = 'was written by the state machine counter-1';
+  await expect(readBackupItems(other, { start: utf8(''), end: null }).next()).rejects.toThrow(
+    reason,
+  );
+  expect(() => backupVerifyContextFor([own, other])).toThrow(reason);
 });
 
 test('an audit refuses running nodes, those of another cluster, and plain Raft, with the reason', async () => {

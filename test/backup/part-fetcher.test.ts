@@ -9,12 +9,14 @@ import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 const part = new Uint8Array(300).fill(1);
 const list = new Uint8Array(2 * limits.snapshotPartBytesMax + 32).fill(2);
 
-/** A cluster in which each node answers every query with its bytes in `held`. */
-function sourceOf(held: Readonly<Record<string, Uint8Array>>) {
+/** A cluster in which each node answers every query with its bytes or its error in `held`. */
+function sourceOf(held: Readonly<Record<string, Uint8Array | Error>>) {
   const asked: string[] = [];
   const piece = (node: NodeId, _: Hash, from: number) => {
     asked.push(node);
-    const result = (held[node] as Uint8Array).slice(from, from + limits.snapshotPartBytesMax);
+    const answer = held[node]!;
+    if (answer instanceof Error) return Promise.reject(answer);
+    const result = answer.slice(from, from + limits.snapshotPartBytesMax);
     return Promise.resolve({ node, index: 9, result, digest: digest(result) });
   };
   const client = { nodes: Object.keys(held), leader: null, missing: [], snapshots: { piece } };
@@ -51,6 +53,16 @@ test('a node that sends endless chunks is asked for only a few', async () => {
     'n1 sent snapshot data that does not match',
   );
   expect(asked).toHaveLength(4);
+});
+
+test.each([
+  clientError('aborted', 'an abort'),
+  clientError('closed', 'a closed client'),
+  new Error('a bug'),
+])('no other node is asked after $message', async (error) => {
+  const { source, asked } = sourceOf({ n1: error, n2: part });
+  await expect(source.read(digest(part))).rejects.toBe(error);
+  expect(asked).toEqual(['n1']);
 });
 
 test('a part that all nodes have deleted is reported as missing', async () => {

@@ -1,8 +1,8 @@
-/** K4: tests truncations of the log that complete after a later state was installed. */
-import { expect, test } from 'vitest';
+/** K4: tests truncations of the log that have to wait, while the node changes. */
+import { describe, expect, test } from 'vitest';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
-import { SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
+import { SnapshotTestNetwork, type FourNodes, type SnapshotTestNode } from './nodes-with-states.ts';
 
 test.each([16, 32])(
   'K4: a snapshot at %i that ends while a later state is installed leaves the log as it is',
@@ -42,4 +42,49 @@ test('K4: a delayed truncation never moves the beginning of the log back', async
   end();
   await net.settle();
   expect(late.cuts.at(-1)?.header.index).toBe(40);
+});
+
+describe.each([
+  { of: 'a new snapshot', isDiskSlow: false, upTo: 50 },
+  { of: 'the named snapshot', isDiskSlow: true, upTo: 66 },
+])('K4: a waiting truncation for $of', ({ isDiskSlow, upTo }) => {
+  type Event = (node: SnapshotTestNode, peer: SnapshotTestNode) => unknown;
+
+  async function truncationsAfter(event: Event): Promise<number> {
+    const net = new SnapshotTestNetwork();
+    const [node, peer] = net.nodes as FourNodes;
+    await net.run(1, 34);
+    let end = (): void => undefined;
+    node.catchingUp = new Promise((resolve) => (end = resolve));
+    node.parts.stands = isDiskSlow;
+    await net.run(35, upTo);
+    event(node, peer);
+    const before = node.cuts.length;
+    end();
+    await net.settle();
+    return node.cuts.length - before;
+  }
+
+  test('takes place if nothing has changed', async () => {
+    expect(await truncationsAfter(() => undefined)).toBe(1);
+  });
+
+  test.each<[string, Event]>([
+    ['the node has stopped', (node) => node.snapshots.stop()],
+    ['its parts are lost', (node) => node.parts.all.clear()],
+    ["the log names a peer's snapshot", (node, peer) => node.cuts.push(peer.cuts.at(-1)!)],
+  ])('is dropped if %s', async (_, event) => {
+    expect(await truncationsAfter(event)).toBe(0);
+  });
+});
+
+test('K4: a snapshot stays if the log has not accepted its successor', async () => {
+  const net = new SnapshotTestNetwork();
+  const [node] = net.nodes as FourNodes;
+  await net.run(1, 34);
+  const refused: CompactionRecord[] = [];
+  node.cuts.push = (base) => refused.push(base);
+  await net.run(35, 82);
+  expect(refused).not.toEqual([]);
+  expect(node.parts.has(node.cuts.at(-1)!.checkpoints[0]!.statement.snapshot)).toBe(true);
 });

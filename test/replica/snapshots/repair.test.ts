@@ -73,3 +73,19 @@ test('K8: a node does not sign a snapshot again that has lost a part', async () 
   const signers = net.frames.filter(({ frame }) => kindOf(frame) === 'checkpoint');
   expect(new Set(signers.map(({ from }) => from))).toEqual(new Set([peer.id]));
 });
+
+test('K8: a repair that ends after the log has named another snapshot is dropped', async () => {
+  const {
+    net,
+    nodes: [node, peer],
+  } = await idleCluster();
+  node.parts.all.clear();
+  node.parts.stands = true;
+  await net.pass(3_000);
+  expect(node.log.at(-1)).toContain('snapshot-damaged');
+  node.cuts.push(peer.cuts[0]!);
+  node.parts.goOn();
+  await net.settle();
+  expect(node.parts.all.size).toBe(2);
+  expect(node.log.join()).not.toContain('snapshot-repaired');
+});

@@ -1,0 +1,46 @@
+/** K6: tests what becomes of a download when the cluster or the node moves on. */
+import { expect, test } from 'vitest';
+import { SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
+
+/** One node has been away since entry 34. The others name the snapshot at entry 80. */
+async function afterAbsence() {
+  const net = new SnapshotTestNetwork();
+  const [away, peer] = net.nodes as FourNodes;
+  await net.run(1, 34);
+  net.up.delete(away.id);
+  await net.run(35, 82);
+  expect([away.named, peer.named]).toEqual([32, 80]);
+  return { net, away, peer };
+}
+
+test('K6: a newer offer does not replace a complete download', async () => {
+  const { net, away, peer } = await afterAbsence();
+  await net.meet(away);
+  expect(away.took).toEqual([80]);
+  net.up.delete(away.id);
+  await net.run(83, 130);
+  expect(peer.deleted).toBeGreaterThan(80);
+  await net.meet(away);
+  await net.pass(5_000);
+  expect(away.took).toEqual([80]);
+  expect(away.arrived[0]!.manifest.parts.filter((part) => !away.parts.has(part))).toEqual([]);
+});
+
+test('K4: a download after a restart leaves the snapshot that the log names', async () => {
+  const { net, away } = await afterAbsence();
+  away.restart();
+  await net.meet(away);
+  expect(away.took).toEqual([80]);
+  expect(away.parts.has(away.cuts.at(-1)!.checkpoints[0]!.statement.snapshot)).toBe(true);
+});
+
+test('K6: a download that the log overtakes just before its end does not set the state back', async () => {
+  const { net, away } = await afterAbsence();
+  away.parts.stands = true;
+  await net.meet(away);
+  expect(away.snapshots.status.snapshots.fetching?.index).toBe(80);
+  away.applied = 81;
+  away.parts.goOn();
+  await net.settle();
+  expect([away.took, away.snapshots.status.snapshots.fetching]).toEqual([[], null]);
+});
