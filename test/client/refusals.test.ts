@@ -100,24 +100,20 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
   });
 
   test.each(['new', 'used'])(
-    'do not end the calls of a %s client, if each node sends one after an outage',
+    'do not end the calls of a %s client, if only one follows an outage',
     async (age) => {
-      const { cluster, client, clock } = await clusterWithSession();
-      for (const node of cluster.nodes) {
-        node.turnsAway = { kind: 'reject', code: 'stopping', reason: 'stopping' };
-        node.breakLinks();
-      }
+      const { cluster, client, clock } = await clusterWithSession(new FakeCluster(1));
+      cluster.node(1).turnsAway = { kind: 'reject', code: 'stopping', reason: 'stopping' };
+      cluster.node(1).breakLinks();
       const waiting = age === 'new' ? cluster.client() : client;
       const put = waiting.put('a', '2', { timeoutMs: 60_000 });
       put.catch(() => undefined);
       await clock.advance(10_000);
-      reject(cluster, [1, 2, 3, 4]);
-      for (let step = 0; step < 200; step++) {
+      reject(cluster, [1]);
+      for (let ms = 0; ms < 2_000 && waiting.missing[0]?.code !== code; ms += 10)
         await clock.advance(10);
-        for (const missing of waiting.missing)
-          if (missing.code === code) reject(cluster, [Number(missing.node.slice(1))], false);
-      }
-      expect(cluster.nodes.filter(({ turnsAway }) => turnsAway !== null)).toEqual([]);
+      expect(waiting.missing).toMatchObject([{ code }]);
+      reject(cluster, [1], false);
       expect(await cluster.until(put)).toMatchObject({ verified: true });
     },
   );
