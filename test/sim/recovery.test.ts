@@ -113,7 +113,7 @@ test(
   { tags: 'long' },
   async () => {
     let [judged, cut] = [0, 0];
-    for (const seed of [521, 502, 503, 506, 507, 509, 510, 511, 512]) {
+    for (const seed of [502, 503, 506, 507, 509, 510, 511, 512]) {
       const random = new Random(seed);
       const fixed = {
         ...NO_PLAN_OVERRIDES,

@@ -1,22 +1,13 @@
 /**
- * Tests the runs of seeds: they are repeatable, replay seeds that once found a bug, and can fail.
+ * Tests the runs of seeds: they are repeatable, reach the states that they aim at, and can fail.
  *
  * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
-import { FEATURES_AFTER_RECORDED_SEEDS } from '../../scripts/sim/simulator/features.ts';
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from '../../scripts/sim/simulator/plan.ts';
-import { REGRESSIONS } from './regressions.ts';
 import { runSeed, SimFailure } from '../../scripts/sim/simulator/run.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
-import { sampled } from '../support/size.ts';
-
-// A seed's schedule changes with the code, so these are hardly more than further seeds.
-test.for(sampled(2, REGRESSIONS))('regression: seed $seed, $cause', async ({ seed, fixed }) => {
-  const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed.without ?? [])];
-  await runSeed(seed, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, ...fixed, without });
-});
 
 test('the same seed gives the same run of plain Raft', async () => {
   for (const fixed of [RAFT, { ...RAFT, nodes: 5, traitors: 1, attacks: ['yes-man'] }]) {

@@ -227,6 +227,17 @@ test('E6: a candidate that restarts in its term neither asks for votes nor propo
   expect(cluster.leader?.id).toBe('n3');
 });
 
+test('S1 resigned: a leader that hands over gives up only its present term', () => {
+  const cluster = new TangaroaTestCluster();
+  cluster.run(200);
+  for (const number of [1, 2, 3, 4]) {
+    expect(cluster.leader?.id).toBe(`n${number}`);
+    cluster.node(number).step({ type: 'resign', now: cluster.now });
+    cluster.run(400);
+  }
+  expect([cluster.leader?.id, cluster.node(1).core.status().term]).toEqual(['n1', 5]);
+});
+
 test('E6: a single node that restarts begins the next term at once', () => {
   const cluster = new TangaroaTestCluster(1);
   cluster.run(200);

@@ -110,6 +110,20 @@ test("N2: an entry with a future timestamp waits until the voter's clock reaches
   expect(p.requestedTerms).toEqual([]);
 });
 
+test("N2: a commit keeps an entry with a future timestamp, although the leader's newest head is missing", () => {
+  const p = new ScriptedPeers(2);
+  const first = p.termEntry(1);
+  p.appends([first]);
+  const aheadMs = p.now.wallMs + p.configuration.parameters.clockDriftMs + 100;
+  const ahead = p.entry(first, 1, { kind: 'batch', requests: [makeRequest()] }, aheadMs);
+  p.appends([ahead]);
+  p.heartbeats(p.entry(ahead, 1, { kind: 'batch', requests: [makeRequest()] }, aheadMs));
+  p.shows(1, p.certificate('commit', [first]));
+  expect(p.status).toMatchObject({ accepted: positionOf(first), committed: positionOf(first) });
+  p.run(200);
+  expect([p.status.accepted, p.requestedTerms]).toEqual([positionOf(ahead), []]);
+});
+
 test('N2: a voter keeps entries with future timestamps when earlier ones commit', () => {
   const p = new ScriptedPeers(2);
   const first = p.termEntry(1);

@@ -11,6 +11,7 @@ import {
   certificateAt,
   entries,
   INTERVAL_MS,
+  makeFetchServer,
   serveProofOf,
   storeWith,
 } from './fetch-log.ts';
@@ -103,6 +104,26 @@ describe('L2: a node answers fetches one at a time, with pauses', () => {
     await settle();
     expect(answered(rig)).toHaveLength(2);
   });
+
+  test.for([
+    { first: 'was cut short', headers: [entryAtIndex(4).header], expected: [3, 4] },
+    { first: 'was complete', headers: [], expected: [3] },
+  ])(
+    'F5: of two small answers, $expected leave at once if the first $first',
+    async ({ headers, expected }) => {
+      const sent: number[] = [];
+      const server = makeFetchServer({
+        store: storeWith([], 1),
+        send: (_, body) => sent.push(body.entries[0]!.header.index),
+      });
+      for (const index of [3, 4]) {
+        const body = { entries: [entryAtIndex(index)], headers, leader: null, commit: null };
+        server.enqueue(second, { body, after: null });
+        await settle();
+      }
+      expect(sent).toEqual(expected);
+    },
+  );
 
   test('L2: a node reads for few peers at once, in turn', async ({ rig }) => {
     rig.store.entries = entries;
