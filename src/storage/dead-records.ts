@@ -4,7 +4,7 @@
  */
 import { compareBytes } from '../base/bytes.ts';
 import { STATE_RECORDS_RANGE } from '../machine/layout.ts';
-import type { StateDatabase } from './restore-state.ts';
+import { flushMemtable, type StateDatabase } from './restore-state.ts';
 import { compactStateRange } from './state-database.ts';
 
 export interface DeadRecordSizes {
@@ -32,7 +32,8 @@ export async function freeDeadRecords(
 ): Promise<void> {
   const { gte, lt } = STATE_RECORDS_RANGE;
   const bytesMax = SPACE_AMPLIFICATION_MAX * liveBytes + toleratedBytes;
-  if ((await tableBytes(database, gte, lt)) <= bytesMax) return;
+  // A snapshot's iterator may have pinned compacted tables. They count no more, but only a flush deletes their files.
+  if ((await tableBytes(database, gte, lt)) <= bytesMax) return flushMemtable(database);
   for (let start = gte; compareBytes(start, lt) < 0;) {
     const end = await findStepEnd(database, start, stepBytes);
     if (isStopped()) return;

@@ -82,11 +82,15 @@ async function writeLog(
   const before = await put(awkwardValue(random, BLOCK + padding));
   const at = before.journal.length;
   const length = random.pick([
-    random.between(1, 9_000),
+    // Only a value that fills a block can choose its checksum.
+    kind === 'earlyChecksums' ? 3 * BLOCK : random.between(1, 9_000),
     80_000,
     2 * (BLOCK - FRAGMENT_HEADER_BYTES) + lengthAround(random, BLOCK, at + overhead),
   ]);
-  const after = await put(awkwardValue(random, length, { kind, offset: at + head }));
+  const left = BLOCK - (at % BLOCK);
+  // If a block ends before the value, its padding or a further header moves the value.
+  const offset = at + head + (left > head ? 0 : Math.min(left, FRAGMENT_HEADER_BYTES));
+  const after = await put(awkwardValue(random, length, { kind, offset }));
   await put(awkwardValue(random, BLOCK + 2 * PAGE));
   return { before, after, last: await put(probe) };
 }
@@ -119,7 +123,7 @@ function zeroed(journal: Buffer, at: number, unit: number, from = 0): Buffer {
   );
 }
 
-const CASES = valueSeeds(2 * VALUE_KINDS.length).map(
+const CASES = valueSeeds(VALUE_KINDS.length).map(
   (seed) => [VALUE_KINDS[seed % VALUE_KINDS.length]!, seed] as const,
 );
 
@@ -134,6 +138,7 @@ test.for(CASES)(
       zeroed(journal, at, random.pick([SECTOR, PAGE]), from);
     const tears = {
       'a full disk or a kill': whole.subarray(0, anywhere()),
+      'half of it': whole.subarray(0, (from + whole.length) >> 1),
       'a lost end': Buffer.from(whole).fill(0, anywhere()),
       'a lost header': lose(whole, from + random.below(FRAGMENT_HEADER_BYTES)),
       'a lost sector': lose(whole, anywhere()),

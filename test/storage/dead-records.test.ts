@@ -5,6 +5,7 @@ import { utf8 } from '../../src/base/bytes.ts';
 import { APPLIED_POSITION_KEY, STATE_RECORDS_RANGE } from '../../src/machine/layout.ts';
 import { freeDeadRecords } from '../../src/storage/dead-records.ts';
 import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
+import { databaseBytes } from '../../src/storage/leveldb/files.ts';
 import { openLevel } from './levels.ts';
 
 const [KEYS, VALUE_BYTES] = [100, 100_000];
@@ -13,7 +14,8 @@ const { gte, lt } = STATE_RECORDS_RANGE;
 
 /** A state in which all keys were deleted, except every `keptOneIn`th. */
 async function stateAfterDeletions(keptOneIn: number, prefix = 'file/') {
-  const database = new SafeLevelDb(await openLevel(), 4_000_000);
+  const level = await openLevel();
+  const database = new SafeLevelDb(level, 4_000_000);
   const keys = Array.from({ length: KEYS }, (_, at) => utf8(`${prefix}${at}`));
   const write = (key: Uint8Array, value: Uint8Array | null): Promise<void> => {
     const batch = database.batch();
@@ -29,10 +31,19 @@ async function stateAfterDeletions(keptOneIn: number, prefix = 'file/') {
   const compact = database.compactRange.bind(database);
   const steps: number[] = [];
   vi.spyOn(database, 'compactRange').mockImplementation(async (start, end) => {
-    if (start !== APPLIED_POSITION_KEY) steps.push(await database.approximateSize(start, end));
+    // An empty range only flushes the memtable.
+    if (start !== APPLIED_POSITION_KEY && start !== end)
+      steps.push(await database.approximateSize(start, end));
     return compact(start, end);
   });
-  return { database, keys, kept, steps, liveBytes: kept.length * VALUE_BYTES };
+  return {
+    path: level.location,
+    database,
+    keys,
+    kept,
+    steps,
+    liveBytes: kept.length * VALUE_BYTES,
+  };
 }
 
 test.for([1, 600])('K9: only live records stay, if keys share %i bytes', async (length) => {
@@ -53,4 +64,13 @@ test('K9: tables of which half is live are left to LevelDB', async () => {
   const { database, liveBytes, steps } = await stateAfterDeletions(2);
   await freeDeadRecords(database, liveBytes, () => false, SIZES);
   expect(steps).toEqual([]);
+});
+
+test('K9: tables that another snapshot has pinned are deleted after that one', async () => {
+  const { path, database, liveBytes } = await stateAfterDeletions(10);
+  const snapshot = database.iterator({ gte, lt });
+  await freeDeadRecords(database, liveBytes, () => false, SIZES);
+  await snapshot.close();
+  await freeDeadRecords(database, liveBytes, () => false, SIZES);
+  expect(await databaseBytes(path)).toBeLessThan(1.1 * liveBytes);
 });
