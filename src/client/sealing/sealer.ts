@@ -63,6 +63,9 @@ function parseExported(value: Uint8Array): SealedValue | null {
   return isSealed(value) && fromUtf8(value) === null ? parseSealed(value) : null;
 }
 
+/** The 24 random bytes of a nonce practically never have fewer different values. */
+const NONCE_VARIETY_MIN = 14;
+
 export class Sealer {
   readonly #files: () => readonly SealingKeyFileState[];
   readonly #deps: SealerDeps;
@@ -151,14 +154,16 @@ export class Sealer {
   }
 
   /**
-   * Q4: encrypts a value, whatever it looks like. Returns it unchanged if no sealing key covers `key`.
-   * @throws SealError if a key file for `key` cannot be used, or if an imported value was sealed for another key
+   * Q4: encrypts a value. Returns it unchanged only if no sealing key covers `key`.
+   * @throws SealError if a key file for `key` cannot be used, if the value is ciphertext, or if an imported value was
+   * sealed for another key
    */
   seal(key: Uint8Array, value: Uint8Array): Uint8Array {
     const fault = this.faultFor(key);
     if (fault !== undefined) throw new SealError(`${nameOf(key)} cannot be sealed: ${fault}`);
     const sealing = this.keyFor(key);
     if (sealing === undefined) return value;
+    if (!this.#isForImport) this.#refuseCiphertext(key, value);
     const keyId = this.#isForImport ? parseExported(value)?.keyId : undefined;
     if (keyId !== undefined && this.#ringWith(keyId) === undefined) return value;
     // An imported value is sealed again, because it may have the key of a shorter prefix, which more parties hold.
@@ -166,6 +171,23 @@ export class Sealer {
     const nonce = this.#deps.randomBytes(SEAL_NONCE_BYTES);
     const box = encryptValue(plain, { secret: sealing.secret, nonce, name: key });
     return formatSealed({ keyId: sealing.id, nonce, box });
+  }
+
+  /**
+   * Q4: scans and watches return the ciphertext of a value that they cannot open. If that were sealed again, readers would
+   * get it as the value. It may have passed through other processes, so only its form shows it.
+   */
+  #refuseCiphertext(key: Uint8Array, value: Uint8Array): void {
+    const sealed = this.onlyLooksSealed(value) ? null : parseExported(value);
+    if (sealed === null || new Set(sealed.nonce).size < NONCE_VARIETY_MIN) return;
+    const { keyId } = sealed;
+    const why =
+      this.#ringWith(keyId) === undefined
+        ? describeMissingSealingKey(keyId)
+        : `sealed with the sealing key ${keyId}`;
+    throw new SealError(
+      `the value for ${nameOf(key)} is already ${why}. Read the value again with that key, and put the opened value`,
+    );
   }
 
   #ringWith(keyId: string): PrefixKeys | undefined {

@@ -261,3 +261,21 @@ test('Q4: a client without the sealing key sends no compared value of a sealed k
   });
   expect(await cluster.until(compare('a'))).toMatchObject({ succeeded: false });
 });
+
+test('Q4: a value that a scan could not open is not put back', async () => {
+  const { cluster, clock } = await clusterWithSession(new FakeCluster());
+  const owner = cluster.client({ sealer: sealerOf(sealingKeys('a', 'two')) });
+  const job = cluster.client({ sealer });
+  await clock.until(owner.put('a1', 'secret'));
+  const { key, value } = (await clock.until(job.scanPage({ prefix: 'a1' }))).items[0]!;
+  const refusal = {
+    code: 'not-sealed',
+    outcome: 'not-applied',
+    message: expect.stringContaining(sealingKey('two').id) as string,
+  };
+  await expect(job.put(key, value)).rejects.toMatchObject(refusal);
+  await expect(job.transaction({ else: [{ type: 'put', key, value }] })).rejects.toMatchObject(
+    refusal,
+  );
+  expect((await clock.until(owner.get('a1'))).text()).toBe('secret');
+});

@@ -104,16 +104,22 @@ test('Q4: the sealing key of one prefix unseals no value below another', () => {
   expect(() => sealerOf(acme, { ...shared, prefix: 'acme/b' }).open(key, forged)).toThrow('forged');
 });
 
-test('Q4: seals a value that looks sealed, or is', () => {
+test('Q4: seals a value that only looks sealed', () => {
   const sealer = sealerOf(acme);
-  const values = [
-    utf8('sealed1:00000000:'.padEnd(89, '.')),
-    sealer.seal(key, utf8('x')),
-    sealer.seal(other, utf8('x')),
-  ];
-  for (const value of values) {
+  for (const filling of ['abcdefghijklmnopqrstuvwxyz', '\xff']) {
+    const value = new Uint8Array(Buffer.from('sealed1:00000000:'.padEnd(89, filling), 'latin1'));
     expect(isSealed(value)).toBe(true);
     expect(sealer.open(key, sealer.seal(key, value))).toEqual(value);
+  }
+});
+
+test('Q4: refuses ciphertext under any name, also once its sealing key has arrived', () => {
+  const rotated = sealerOf(sealingKeys('acme/', 'two'));
+  const sealed = rotated.seal(key, utf8('x'));
+  const why = `already sealed with the sealing key ${sealingKey('two').id}`;
+  for (const name of [key, other]) {
+    expect(() => sealerOf(acme).seal(name, sealed)).toThrow(`${why}, which is missing here`);
+    expect(() => rotated.seal(name, sealed)).toThrow(`${why}. Read`);
   }
 });
 

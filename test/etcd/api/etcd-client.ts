@@ -25,6 +25,7 @@ const IDS: readonly string[] = ['cluster_id', 'member_id', 'raft_term'];
 /** Applies `change` to each string in the message that represents bytes. */
 function convert(value: unknown, change: (text: string) => string, isText = false): unknown {
   if (Array.isArray(value)) return value.map((item: unknown) => convert(item, change, isText));
+  if (Buffer.isBuffer(value)) return value.toString('base64');
   if (typeof value === 'string') return isText ? change(value) : value;
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(

@@ -132,6 +132,19 @@ test('W21: a value that looks sealed is sealed, too', async () => {
   expect(Buffer.concat(sent).includes('secret')).toBe(false);
 });
 
+test('W21: a value that a list could not open is not put back', async () => {
+  await using stage = await openSealed();
+  const value = Buffer.from(
+    sealerOf(sealingKeys('a', 'two')).seal(Buffer.from('a1'), Buffer.from('x')),
+  );
+  const details = expect.stringContaining(
+    describeMissingSealingKey(sealingKey('two').id),
+  ) as string;
+  const put = { key: 'a1', value };
+  expect(await stage.call('Put', put)).toMatchObject({ details });
+  expect(await stage.call('Txn', { success: [{ request_put: put }] })).toMatchObject({ details });
+});
+
 test('W21: compares of values stay exact while others write the same value again', async () => {
   await using stage = await openSealed();
   await stage.put('a', '0');
