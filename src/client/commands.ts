@@ -1,5 +1,5 @@
 /** Converts the arguments of a call, whose types were checked before, to a command. */
-import { prefixRange, utf8 } from '../base/bytes.ts';
+import { compareBytes, prefixRange, utf8 } from '../base/bytes.ts';
 import type * as Machine from '../key-value/command.ts';
 import { COMMAND_BYTES_MAX, commandProblem } from '../key-value/command-problem.ts';
 import type { KeyValueFormatVersion, Revision, Value } from '../key-value/value.ts';
@@ -11,8 +11,9 @@ import { revisionIndex, revisionOrder } from './answers.ts';
 import type * as Api from './api.ts';
 import { notSentError } from './errors.ts';
 
+/** Copies an array, because the caller may reuse or transfer it while its call still runs. */
 export function toBytes(bytes: Api.Bytes): Uint8Array {
-  return typeof bytes === 'string' ? utf8(bytes) : bytes;
+  return typeof bytes === 'string' ? utf8(bytes) : new Uint8Array(bytes);
 }
 
 export function toStoredValue(value: Api.Bytes | bigint): Value {
@@ -71,10 +72,11 @@ export function toScanCommand(
   if (prefix !== undefined && end !== null)
     throw notSentError('invalid-argument', 'a scan takes a prefix or an end key, but not both');
   const range = prefixRange(toBytes(prefix ?? ''));
+  const from = toBytes(start ?? '');
   return {
     type: 'scan',
-    // An explicit `start` overrides the start of the prefix, so that a scan can continue after an earlier page.
-    start: start === undefined ? range.start : toBytes(start),
+    // `start` continues a scan after an earlier page, but never leaves the prefix.
+    start: compareBytes(from, range.start) < 0 ? range.start : from,
     end: end === null ? range.end : toBytes(end),
     limit,
   };

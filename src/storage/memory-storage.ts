@@ -46,7 +46,8 @@ export async function openInMemoryStorage(store: MemoryStore): Promise<NodeStora
   if (!parsed.ok)
     throw new DiskError('genesis-invalid', PATH, `invalid genesis document: ${parsed.reason}`);
   const { genesis } = parsed;
-  const own = deriveKeyPair(secretKey);
+  // The caller may wipe or reuse its array.
+  const own = deriveKeyPair(new Uint8Array(secretKey));
   const { members } = genesis.configuration;
   const member = members.find((each) => equalBytes(each.publicKey, own.publicKey));
   if (member === undefined)
