@@ -43,7 +43,16 @@ export interface Context {
    */
   readonly room: number;
   /** The client that proposed the command. */
-  readonly client: { readonly id: string; readonly role: 'reader' | 'writer' | 'admin' };
+  readonly client: {
+    /** Changes with the client's key, and may change in a restore. No other key ever gets it. */
+    readonly id: string;
+    readonly role: 'reader' | 'writer' | 'admin';
+    /**
+     * Survives a restore, but administrators can give it to another key. A node always sets it. It is not enumerable, so
+     * `JSON.stringify(client)` and `{ ...client }` omit it.
+     */
+    readonly name?: string;
+  };
 }
 
 type Result<T> = T | Promise<T>;

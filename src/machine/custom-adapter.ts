@@ -15,7 +15,7 @@ import {
   type CustomMachineResult,
 } from './custom-encoding.ts';
 import { watchQueryTime, type QueryTimeLimit } from './query-limit.ts';
-import type { RawContext, RawMachine, RawQueryContext } from './raw.ts';
+import { withClientName, type RawContext, type RawMachine, type RawQueryContext } from './raw.ts';
 
 /** Reports errors to the node's log. Clients do not get these texts, because they may differ from node to node. */
 export type MachineErrorReporter = (code: 'command-failed' | 'late-access', error: Error) => void;
@@ -41,7 +41,7 @@ class CustomMachineAdapter implements RawMachine {
     if (!decoded.ok) return encodeError('invalid-command');
     const { type, body } = decoded.value;
     if (type === 'query') return this.#askInLog(body, context);
-    const { id, role } = context.client;
+    const { id, role, name } = context.client;
     // P2: a role that is limited to key prefixes is refused, because the node cannot know what a custom state machine's
     // keys mean.
     if (!isBasicClientRole(role)) return encodeError('forbidden');
@@ -50,7 +50,7 @@ class CustomMachineAdapter implements RawMachine {
       state: store,
       index: context.index,
       now: context.now,
-      client: { id, role },
+      client: withClientName({ id, role }, name),
       get written() {
         return context.written;
       },
@@ -107,8 +107,10 @@ class CustomMachineAdapter implements RawMachine {
     let failure: { readonly error: unknown } | null = null;
     let bytes: Uint8Array = new Uint8Array();
     try {
-      const answer = await work();
-      if (answer !== undefined) bytes = requireBytes(answer, 'an answer');
+      const returned = work();
+      // The answer is copied at once, because a concurrent query may reuse its array.
+      const answer = await (ArrayBuffer.isView(returned) ? copyAnswer(returned) : returned);
+      if (answer !== undefined) bytes = copyAnswer(answer);
     } catch (error) {
       failure = { error };
     }
@@ -118,6 +120,11 @@ class CustomMachineAdapter implements RawMachine {
       const text = `a command took more than ${limits.commandStepsMax} steps, or read ${limits.commandReadBytesMax / 1_048_576} MiB: split it into smaller commands`;
       this.#report('command-failed', new Error(text));
     }
+    if (code === 'command-failed')
+      this.#report(
+        code,
+        new Error('the stack overflowed in a call of the state: limit the depth of each recursion'),
+      );
     if (code !== null) return errorResult(code);
     return failure === null ? { type: 'answer', bytes } : this.#resultOfError(failure.error);
   }
@@ -125,8 +132,15 @@ class CustomMachineAdapter implements RawMachine {
   #resultOfError(error: unknown): CustomMachineResult {
     try {
       // Compared by name, because a program may have loaded the library twice.
-      if (isError(error) && error.name === 'Rejected')
-        return { type: 'rejected', code: String((error as Rejected).code), text: error.message };
+      if (isError(error) && error.name === 'Rejected') {
+        const { code, message } = error as Rejected;
+        // A number or an object counts as no text, because stored logs have such results.
+        return {
+          type: 'rejected',
+          code: String(code),
+          text: typeof message === 'string' ? message : '',
+        };
+      }
       this.#report('command-failed', isError(error) ? error : new Error(String(error)));
     } catch {
       // The state machine threw a value whose properties cannot be read, so nothing is logged.
@@ -138,6 +152,10 @@ class CustomMachineAdapter implements RawMachine {
     const text = `${this.name} used its state after it returned, which has no effect: await everything that it starts`;
     this.#report('late-access', new Error(text));
   };
+}
+
+function copyAnswer(answer: Bytes): Uint8Array {
+  return new Uint8Array(requireBytes(answer, 'an answer'));
 }
 
 function queryContextOf({ budget }: RawQueryContext): Pick<Context, 'room'> {

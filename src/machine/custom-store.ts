@@ -7,6 +7,7 @@ import { limits } from '../base/limits.ts';
 import type { Bytes, Row, Store } from './api.ts';
 import type { ResultCode } from './error-result.ts';
 import { ReadBudgetError, ReadBytesExceeded, type RawQueryContext, type RawStore } from './raw.ts';
+import { isStackOverflow } from './stack.ts';
 
 /** Writing this many bytes counts as a step. */
 const STEP_BYTES = 1_024;
@@ -45,6 +46,8 @@ export class CustomMachineStore implements Store {
   readonly #starvedCode: ResultCode;
   #steps = 0;
   #hasEnded = false;
+  /** A call that throws may have done half of its work. This is set in place, because the stack may be full. */
+  #hasThrown = false;
   #abortCode: ResultCode | null = null;
   #failure: { readonly error: unknown } | null = null;
 
@@ -97,7 +100,7 @@ export class CustomMachineStore implements Store {
   end(): ResultCode | null {
     this.#hasEnded = true;
     if (this.#failure !== null) throw this.#failure.error;
-    return this.#abortCode;
+    return this.#abortCode ?? (this.#hasThrown ? 'command-failed' : null);
   }
 
   get hasScans(): boolean {
@@ -110,7 +113,8 @@ export class CustomMachineStore implements Store {
   }
 
   #scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<Row> {
-    const rows = this.#rows(start, end);
+    // The scan begins only with its first row. By then, the state machine may have reused the arrays.
+    const rows = this.#rows(new Uint8Array(start), end && new Uint8Array(end));
     this.#scans.push(rows);
     return rows;
   }
@@ -125,6 +129,7 @@ export class CustomMachineStore implements Store {
         yield [new Uint8Array(key), new Uint8Array(value)];
       }
     } catch (error) {
+      this.#hasThrown = true;
       if (this.#isLate()) return;
       this.#fail(error);
     }
@@ -164,15 +169,16 @@ export class CustomMachineStore implements Store {
     try {
       return access();
     } catch (error) {
+      this.#hasThrown = true;
       return this.#fail(error);
     }
   }
 
-  /** An exceeded budget aborts the command. Any other error of the store is one of the database. */
+  /** An exceeded budget or stack aborts the command. Any other error of the store is one of the database. */
   #fail(error: unknown): never {
     if (error instanceof ReadBytesExceeded) this.#stop(error.code);
     if (error instanceof ReadBudgetError) this.#stop(this.#starvedCode);
-    if (!(error instanceof CommandAborted)) this.#failure ??= { error };
+    if (!(error instanceof CommandAborted) && !isStackOverflow(error)) this.#failure ??= { error };
     throw error;
   }
 }

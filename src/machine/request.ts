@@ -11,7 +11,8 @@ import type { EntryExecutionState } from './execution.ts';
 import { isSnapshotCommand } from './built-in-query.ts';
 import type { ExecutedRequest } from './layout.ts';
 import type { RequestToExecute, RequestOutcome } from './machine.ts';
-import { ReadBytesExceeded, type RawMachine } from './raw.ts';
+import { ReadBytesExceeded, withClientName, type RawMachine } from './raw.ts';
+import { isStackOverflow } from './stack.ts';
 
 /** The results of a request that the session refuses to execute (C2): a single error. */
 export function resultsOfSkippedRequest(code: ResultCode): readonly Uint8Array[] {
@@ -19,12 +20,12 @@ export function resultsOfSkippedRequest(code: ResultCode): readonly Uint8Array[]
 }
 
 async function runCommands(
-  { commands, client, role }: RequestToExecute,
+  { commands, client, role, name }: RequestToExecute,
   machine: RawMachine,
   execution: EntryExecutionState,
 ): Promise<Pick<RequestOutcome, 'work'> & { readonly results: readonly Uint8Array[] }> {
   const budget = new RequestBudget(execution.budget, commands.length, client);
-  const context = new CommandContext(execution, { id: client, role }, budget);
+  const context = new CommandContext(execution, withClientName({ id: client, role }, name), budget);
   const results: Uint8Array[] = [];
   for (const command of commands) {
     context.begin();
@@ -36,9 +37,11 @@ async function runCommands(
       // Awaits only asynchronous commands, so that the others run without yielding to the event loop.
       result = 'then' in answer ? await answer : answer;
     } catch (error) {
-      if (!(error instanceof ReadBytesExceeded)) throw error;
+      // A2: a custom `RawMachine` passes on the errors of its store, and so also an overflow.
+      const isTooDeep = machine.isSequential !== true && isStackOverflow(error);
+      if (!(error instanceof ReadBytesExceeded) && !isTooDeep) throw error;
       context.undo();
-      result = encodeError(error.code);
+      result = encodeError(error instanceof ReadBytesExceeded ? error.code : 'command-failed');
     }
     if (result[0] === ERROR_RESULT_TAG) budget.countRefusal(command.length);
     const refusal = budget.refuses(result.length) ?? context.charge();

@@ -10,6 +10,7 @@
 import type { DatabaseIterator } from './database.ts';
 import type { DatabaseRow } from './merge.ts';
 import { PREFETCH_ROWS, type PrefetchedScan } from './scan-prefetcher.ts';
+import { requireFreeStack } from './stack.ts';
 
 /**
  * A page ends with the row that exceeds this size. Results depend on it, so it must never change. LevelDB's batches
@@ -106,24 +107,30 @@ export class ScanSequencer {
     }
   }
 
-  /** Begins a scan. Its caller must await each operation before the next one. */
+  /**
+   * Begins a scan. Its caller must await each operation before the next one. A2: each operation first checks the stack,
+   * because an overflow within it would count as an error of the database.
+   */
   open(begin: () => PrefetchedScan): PrefetchedScan {
     if (this.#hasEnded) return { iterator: { nextv: never, close: never }, first: never() };
+    requireFreeStack();
     const pages = new PageReader(begin());
     this.#scans.push(pages);
     const iterator: DatabaseIterator = {
       nextv: (size) => {
+        requireFreeStack();
         if (pages.progress === 'reading') return this.#enqueue(() => pages.read(size));
         pages.progress = 'empty-page';
         return afterMicrotasks(MICROTASKS_AT_END.read, []);
       },
       close: () => {
+        requireFreeStack();
         if (pages.progress === 'reading') return this.#enqueue(() => pages.close());
         void this.#watch(pages.close());
         return afterMicrotasks(MICROTASKS_AT_END.closeAfter[pages.progress], undefined);
       },
     };
-    return { iterator, first: iterator.nextv(PREFETCH_ROWS) };
+    return { iterator, first: this.#enqueue(() => pages.read(PREFETCH_ROWS)) };
   }
 
   /** Starts an operation at once, so that reads overlap, but withholds its outcome until its turn. */

@@ -7,6 +7,7 @@ import type {
   DatabaseWithSnapshots,
 } from './database.ts';
 import { QueryTimeout, withQueryTimeout, type QueryTimeLimit } from './query-limit.ts';
+import { isStackOverflow } from './stack.ts';
 
 export class QuerySnapshot implements DatabaseReader {
   readonly #database: DatabaseWithSnapshots;
@@ -40,7 +41,7 @@ export class QuerySnapshot implements DatabaseReader {
   }
 
   #fail(error: unknown): never {
-    this.#hasFailed = true;
+    this.#hasFailed ||= !isStackOverflow(error);
     throw error;
   }
 

@@ -2,7 +2,7 @@
 import { assert } from '../base/assert.ts';
 import type { FinishedRequest } from '../consensus/core.ts';
 import type { RecoveredState } from '../consensus/model/record.ts';
-import type { Configuration } from '../consensus/model/configuration.ts';
+import type { ClientRecord, Configuration } from '../consensus/model/configuration.ts';
 import type { Entry } from '../consensus/model/entry.ts';
 import type { ClientId, LogIndex } from '../consensus/model/ids.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
@@ -17,14 +17,19 @@ import type { LogStore } from './ports.ts';
 /** Returns a client's access role (C1); null if the configuration does not list the client. */
 export type ClientRoleLookup = (client: ClientId) => string | null;
 
-/** A replay needs the roles for each entry, and indexing a thousand clients costs more than executing an entry. */
-const ROLES = new WeakMap<Configuration, ReadonlyMap<ClientId, string>>();
+/** A replay needs the clients for each entry, and indexing a thousand of them costs more than executing an entry. */
+const CLIENTS = new WeakMap<Configuration, ReadonlyMap<ClientId, ClientRecord>>();
+
+function clientsById(configuration: Configuration): ReadonlyMap<ClientId, ClientRecord> {
+  const clients =
+    CLIENTS.get(configuration) ?? new Map(configuration.clients.map((each) => [each.id, each]));
+  CLIENTS.set(configuration, clients);
+  return clients;
+}
 
 export function createClientRoleLookup(configuration: Configuration): ClientRoleLookup {
-  const { clients } = configuration;
-  const roles = ROLES.get(configuration) ?? new Map(clients.map(({ id, role }) => [id, role]));
-  ROLES.set(configuration, roles);
-  return (client) => roles.get(client) ?? null;
+  const clients = clientsById(configuration);
+  return (client) => clients.get(client)?.role ?? null;
 }
 
 /**
@@ -53,6 +58,7 @@ export function toEntryToExecute(
   roleOf: ClientRoleLookup = createClientRoleLookup(configuration),
 ): EntryToExecute {
   const { header, hash, content } = entry;
+  const clients = clientsById(configuration);
   return {
     forgotten: removedBy(entry, configuration),
     index: header.index,
@@ -64,6 +70,7 @@ export function toEntryToExecute(
     requests: requestsOfEntry(entry).map(({ statement, digest, commands }) => ({
       client: statement.client,
       session: statement.session,
+      name: clients.get(statement.client)?.name,
       role: roleOf(statement.client) ?? NO_ROLE,
       first: statement.first,
       acknowledged: statement.acknowledged,

@@ -9,6 +9,7 @@ import {
   encodeCustomMachineCommand,
 } from '../../src/machine/custom-encoding.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
+import type { RawQueryContext } from '../../src/machine/raw.ts';
 import { FaultyDatabase } from './faulty-database.ts';
 import {
   ALICE,
@@ -312,4 +313,52 @@ test('a query sees one state, however long it takes, on a node or in the log, an
   const mute = await Rig.of({});
   expect(await mute.ask('now')).toBe('invalid-query');
   expect(await mute.run(['now'], 'writer', 'query')).toEqual(['invalid-query']);
+});
+
+test('A2: a rejection with any message fails only its command', async () => {
+  const messages = [undefined, null, 7, ['a'], Symbol('a'), { length: -1 }, 'a'.repeat(5_000_000)];
+  const rig = await Rig.of({
+    reject: (_, at) => {
+      throw Object.assign(new Rejected('no'), { message: messages[Number(at)] });
+    },
+  });
+  expect(await rig.run(messages.map((_, at) => `reject ${at}`))).toEqual([
+    ...Array<string>(6).fill('rejected no '),
+    'result-too-large',
+  ]);
+});
+
+test('A2: a stack overflow in the database undoes its command, even if the state machine catches it', async () => {
+  const recurse = (): number => recurse() + 1;
+  const rig: Rig = await Rig.of({
+    all,
+    deep: ({ state }) => {
+      state.put('a', '1');
+      vi.spyOn(rig.database, 'getSync').mockImplementationOnce(recurse as never);
+      expect(() => state.get('b')).toThrow(RangeError);
+    },
+  });
+  expect(await rig.run(['deep', 'all'])).toEqual(['command-failed', '']);
+  expect(rig.reported).toEqual([expect.stringContaining('the stack overflowed')]);
+});
+
+test('a state machine may reuse the arrays of its scans and answers', async () => {
+  const shared = utf8('a');
+  const list = async ({ state }: Context): Promise<Uint8Array | void> => {
+    state.put('a', '1');
+    const rows = state.list(shared);
+    shared.set(utf8('b'));
+    for await (const [, value] of rows) return value;
+  };
+  const rig = await Rig.of({ list }, (query) => shared.fill(query[0]!));
+  expect(await rig.run(['list'])).toEqual(['1']);
+  expect(await Promise.all([rig.ask('x'), rig.ask('y')])).toEqual(['x', 'y']);
+});
+
+test('A2: endless recursion in a raw state machine fails only its command', async () => {
+  const apply = (key: Uint8Array, context: RawQueryContext): Uint8Array =>
+    context.state.get(key) ?? apply(key, context);
+  const rig = new Rig();
+  rig.machine = await open(rig.database, { raw: true, name: 'raw', apply, query: apply });
+  expect(await rig.run(['a'])).toEqual(['command-failed']);
 });
