@@ -68,12 +68,25 @@ async function expire({ state, now }) {
 }
 
 /**
+ * Returns null for an expired record, which `expire` may not have reached yet.
+ *
+ * @param {Store} state
+ * @param {string} key
+ * @param {number} now
+ */
+function getUnexpired(state, key, now) {
+  const record = parse(state.get(key));
+  return record === null || record.until < now ? null : record;
+}
+
+/**
  * @param {Store} state
  * @param {string} id
+ * @param {number} now
  * @returns {Meeting}
  */
-function meetingOf(state, id) {
-  const meeting = parse(state.get(`meeting/${id}`));
+function meetingOf(state, id, now) {
+  const meeting = getUnexpired(state, `meeting/${id}`, now);
   if (meeting === null) throw new Rejected('over', 'this login is over: begin another one');
   return meeting;
 }
@@ -109,13 +122,13 @@ const COMMANDS = {
         until: now + TIMES.meeting,
       }),
     ),
-  confirm: ({ id = '', secret = '' }, { state }) => {
-    const meeting = meetingOf(state, id);
+  confirm: ({ id = '', secret = '' }, { state, now }) => {
+    const meeting = meetingOf(state, id, now);
     if (digest(secret) !== meeting.confirm) throw new Rejected('wrong', 'this is not the link');
     state.put(`meeting/${id}`, JSON.stringify({ ...meeting, isConfirmed: true }));
   },
   enter: ({ id = '', secret = '', session }, { state, now }) => {
-    const { user, claim, isConfirmed } = meetingOf(state, id);
+    const { user, claim, isConfirmed } = meetingOf(state, id, now);
     if (!isConfirmed) throw new Rejected('early', 'the login is not confirmed yet');
     if (digest(secret) !== claim) throw new Rejected('wrong', 'another browser began this login');
     state.delete(`meeting/${id}`);
@@ -128,7 +141,7 @@ const COMMANDS = {
   },
   renew: ({ session }, { state, now }) => {
     /** @type {Session | null} */
-    const found = parse(state.get(`session/${session}`));
+    const found = getUnexpired(state, `session/${session}`, now);
     if (found === null) throw new Rejected('over', 'this session is over');
     putExpiring(state, `session/${session}`, { ...found, until: now + TIMES.session });
   },
@@ -141,6 +154,9 @@ export const sessions = {
   async apply(command, context) {
     await expire(context);
     const { type, ...fields } = parse(command);
+    // Deeply nested JSON would overflow the stacks of only some nodes.
+    if ([type, ...Object.values(fields)].some((field) => typeof field !== 'string'))
+      throw new Rejected('invalid', 'all fields must be strings');
     const run = Object.hasOwn(COMMANDS, type) ? COMMANDS[type] : undefined;
     if (run === undefined) throw new Rejected('unknown', `there is no command ${type}`);
     return JSON.stringify(run(fields, context) ?? null);

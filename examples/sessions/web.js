@@ -75,7 +75,9 @@ export class Web {
    */
   async #read(key) {
     const { result } = await this.#site.client.read(key);
-    return JSON.parse(text.decode(result));
+    const record = JSON.parse(text.decode(result));
+    // A query has no time, so it also returns an expired record that no command has deleted yet.
+    return record?.until < Date.now() ? null : record;
   }
 
   /**

@@ -2,7 +2,7 @@ import { request as httpRequest } from 'node:http';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { sessions, TIMES } from '../../examples/sessions/machine.js';
+import { digest, sessions, TIMES } from '../../examples/sessions/machine.js';
 import { open, seal } from '../../examples/sessions/tokens.js';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import type { Context, Row } from '../../src/library/index.ts';
@@ -38,6 +38,27 @@ function machineAt(): {
   };
   return { records, run };
 }
+
+test('expired sessions and logins are over, even if too many have expired to delete them', async () => {
+  const { run } = machineAt();
+  const meet = (nowMs: number, id: string) =>
+    run(nowMs, { type: 'meet', id, claim: digest(''), confirm: digest('') });
+  for (let at = 0; at < 400; at++) await meet(0, `${at}`);
+  for (const id of ['ada', 'ben']) {
+    await meet(1, id);
+    await run(1, { type: 'confirm', id });
+  }
+  await run(1, { type: 'enter', id: 'ada', session: 's' });
+  for (const type of ['renew', 'confirm', 'enter'])
+    await expect(run(2 * TIMES.session, { type, id: 'ben', session: 's' })).rejects.toMatchObject({
+      code: 'over',
+    });
+});
+
+test('nested JSON is refused before anything formats it', async () => {
+  for (const command of [{ type: ['leave'] }, { type: 'leave', session: [['s']] }])
+    await expect(machineAt().run(0, command)).rejects.toMatchObject({ code: 'invalid' });
+});
 
 test('nodes replace a key once when it is time, and forget it when no token needs it', async () => {
   const { records, run } = machineAt();
