@@ -5,7 +5,7 @@ export { readCluster } from '../network/cluster-directory.ts';
 export { KeyFileError, readKeyFile } from '../storage/key-files.ts';
 export type { KeyFileCode } from '../storage/key-files.ts';
 export { restore, startNode } from './on-demand.ts';
-export type { RestoreOptions } from '../server/restore/restore-cluster.ts';
+export type { RestoredGenesis, RestoreOptions } from '../server/restore/restore-cluster.ts';
 export type { DirectoryOptions, NodeOptions, StartDeps } from '../server/node-options.ts';
 export type { RunningNode } from '../server/node.ts';
 export type { Progress } from '../server/progress.ts';

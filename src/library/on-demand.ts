@@ -5,10 +5,9 @@
 import { checkArguments } from '../client/errors.ts';
 // This takes the real `setImmediate`, so it must load before a test fakes the timers.
 import '../machine/scan-sequencer.ts';
-import type { Genesis } from '../wire/genesis.ts';
 import type { DirectoryOptions, NodeOptions, StartDeps } from '../server/node-options.ts';
 import type { RunningNode } from '../server/node.ts';
-import type { RestoreOptions } from '../server/restore/restore-cluster.ts';
+import type { RestoredGenesis, RestoreOptions } from '../server/restore/restore-cluster.ts';
 
 /**
  * Starts a node in this process.
@@ -33,7 +32,7 @@ export async function startNode(
 export async function restore(
   sources: readonly string[],
   options: RestoreOptions,
-): Promise<Genesis> {
+): Promise<RestoredGenesis> {
   checkArguments('restore', arguments);
   const { restoreCluster } = await import('../server/restore/restore-cluster.ts');
   return restoreCluster(sources, options);

@@ -21,6 +21,8 @@ export function isServiceName(text: string): text is ServiceName {
  * a version cannot read a genesis that names it.
  */
 export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 4 } as const;
+/** The first release that knows each of these versions. */
+export const NEWEST_FORMAT_RELEASE = { 'key-value': '0.3.0', etcd: '0.11.0' } as const;
 
 export interface ServiceAndFormatVersion {
   readonly name: ServiceName;

@@ -79,21 +79,28 @@ test.for([
   ['f1905d8', LATEST, true],
   ['635fc30', LATEST, true],
   ['109e95c', LATEST, true],
+  ['f4cfda3', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
   expect(await readAndWrite(cluster.directory, records)).toBe(canExpire);
 });
 
-test.for(['c985bc1', '2d4acdb', 'f3f6781', '627cba8', '5b40fdc', 'f1905d8', '635fc30', '109e95c'])(
-  'the log of %s replays to its state',
-  LONG,
-  async (release) => {
-    await using cluster = await left(release);
-    const { code, out } = await cluster.run(['audit', 'c/node1', '--cluster', 'c']);
-    expect([code, out]).toEqual([0, expect.stringContaining('matches a replay of the log')]);
-  },
-);
+test.for([
+  'c985bc1',
+  '2d4acdb',
+  'f3f6781',
+  '627cba8',
+  '5b40fdc',
+  'f1905d8',
+  '635fc30',
+  '109e95c',
+  'f4cfda3',
+])('the log of %s replays to its state', LONG, async (release) => {
+  await using cluster = await left(release);
+  const { code, out } = await cluster.run(['audit', 'c/node1', '--cluster', 'c']);
+  expect([code, out]).toEqual([0, expect.stringContaining('matches a replay of the log')]);
+});
 
 async function restoreBackup(release: string): Promise<void> {
   await using cluster = await left(release);
@@ -136,6 +143,7 @@ for (const release of [
   'f1905d8',
   '635fc30',
   '109e95c',
+  'f4cfda3',
 ]) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
@@ -145,4 +153,25 @@ for (const release of [
   );
 }
 
-test('keys, history and leases in etcd format version 4', LONG, () => useEtcdData('0.11.0'));
+test.for([
+  ['109e95c', true],
+  ['f4cfda3', false],
+] as const)(
+  'a restore of the etcd data of %s warns that it locks out older programs: %s',
+  LONG,
+  async ([release, warns]) => {
+    await using cluster = await left(`${release}-etcd`);
+    const warning =
+      'version 4 instead of 3, which locks out nodes, gateways and Tangaroa clients older than 0.11.0';
+    for (const flags of [['--dry-run'], ['--dry-run', '--json'], []]) {
+      const { code, out, err } = await cluster.run([
+        'restore',
+        'c/node1',
+        '--to=new',
+        '--cluster=c',
+        ...flags,
+      ]);
+      expect([code, (out + err).includes(warns ? warning : 'locks out')]).toEqual([0, warns]);
+    }
+  },
+);

@@ -14,6 +14,7 @@ import { isDirectoryOfCluster } from '../../server/restore/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { SEALING_DIRECTORY } from '../../storage/key-files.ts';
+import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { CliError } from '../cli-error.ts';
 import type { JsonFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags } from '../flags.ts';
 import type { GenesisInputs, GenesisSettings } from './genesis-inputs.ts';
@@ -121,7 +122,7 @@ export function describeRestoreDifferences(
   next: Configuration,
 ): readonly string[] {
   const { standbys, suspended, target, deadAfterMs, replacesConvicted } = next;
-  // Every client gets a new id (C1), which is no difference to an operator.
+  // `changedClientIds` lists new ids (C1).
   const clients = old.clients.map((client) => {
     const same = next.clients.find(({ publicKey }) => equalBytes(publicKey, client.publicKey));
     return { ...client, id: same?.id ?? client.id };
@@ -207,5 +208,17 @@ export function machineWarning({ ownMachine }: RestoreSource): readonly string[]
   if (ownMachine === undefined) return [];
   return [
     `warning: only a program with the state machine "${sanitizeRemoteText(ownMachine)}" can start the new nodes. ${UNSIGNED_MACHINE_FILE_WARNING}`,
+  ];
+}
+
+/** W1, X4: a restored cluster has the newest format version, and earlier releases cannot read its genesis document. */
+export function formatVersionWarning({ genesis }: RestoreSource): readonly string[] {
+  const { service = 'key-value', edition = 1 } = genesis.document;
+  const newest = NEWEST_FORMAT_VERSION[service];
+  if (edition === newest) return [];
+  const programs =
+    service === 'etcd' ? 'nodes, gateways and Tangaroa clients' : 'nodes and clients';
+  return [
+    `warning: the new cluster has format version ${newest} instead of ${edition}, which locks out ${programs} older than ${NEWEST_FORMAT_RELEASE[service]}. Upgrade them first`,
   ];
 }

@@ -8,7 +8,7 @@ import path from 'node:path';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import type { Role } from '../../base/role.ts';
-import type { ClientRecord } from '../../consensus/model/configuration.ts';
+import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import {
   clientCertificateFile,
   ROOT_CERTIFICATE_FILE,
@@ -45,6 +45,31 @@ export function clientsKeptByRestore(
   return configuration.clients
     .filter((client) => !replaced.includes(client.name) && !isOfNode(client))
     .map(({ name, publicKey, role }) => ({ name, publicKey: toHex(publicKey), role }));
+}
+
+export interface ChangedClientId {
+  readonly name: string;
+  readonly oldId: string;
+  readonly newId: string;
+}
+
+/** C1: an id depends on the epoch that listed the key, and a restored cluster lists all keys in its genesis. */
+export function changedClientIds(
+  old: Configuration,
+  next: Configuration,
+): readonly ChangedClientId[] {
+  const ids = new Map(next.clients.map(({ name, id }) => [name, id]));
+  return old.clients
+    .map(({ name, id }) => ({ name, oldId: id, newId: ids.get(name) ?? id }))
+    .filter(({ oldId, newId }) => oldId !== newId);
+}
+
+export function describeChangedClientIds(changed: readonly ChangedClientId[]): readonly string[] {
+  if (changed.length === 0) return [];
+  return [
+    'these clients get new ids. If your own state machine stores context.client.id, migrate its records:',
+    ...changed.map(({ name, oldId, newId }) => `  ${name}: ${oldId} becomes ${newId}`),
+  ];
 }
 
 /**

@@ -25,17 +25,20 @@ import {
 } from '../../storage/key-files.ts';
 import type { Genesis } from '../../wire/genesis.ts';
 import {
+  changedClientIds,
   clientsKeptByRestore,
   copyClusterSecrets,
+  describeChangedClientIds,
   nodeRolesKeptByRestore,
   votersKeptByRestore,
+  type ChangedClientId,
 } from './old-cluster.ts';
 import { openRestoreSource } from './restore-source.ts';
 
 export async function restoreCluster(
   sources: readonly string[],
   { machine, to, cluster: old, addresses = {} }: RestoreOptions,
-): Promise<Genesis> {
+): Promise<RestoredGenesis> {
   const target = resolve(to);
   const copies = `${target}.${temporaryFileName('copies')}`;
   await using source = await openRestoreSource(sources, copies, machine);
@@ -60,7 +63,9 @@ export async function restoreCluster(
       'invalid-argument',
       `restore: the option 'addresses' names ${unknownNode}, which is not a voter of the old cluster`,
     );
-  const voters = nodes.map((node) => ({ ...node, address: addresses[node.id] ?? node.address }));
+  // A node may be named like an inherited property, such as `constructor`.
+  const moved = new Map(Object.entries(addresses));
+  const voters = nodes.map((node) => ({ ...node, address: moved.get(node.id) ?? node.address }));
   const { administrators, limits, sealed, encrypted, parameters } = configuration;
   const plan = {
     ...genesis.document,
@@ -84,7 +89,15 @@ export async function restoreCluster(
     await writeRestoredCluster(staging, cluster, await source.origin(), { administrator });
     await recovery?.retire();
   });
-  return cluster.genesis;
+  const clientIds = changedClientIds(configuration, cluster.genesis.configuration);
+  if (machine !== undefined && clientIds.length > 0)
+    process.emitWarning(describeChangedClientIds(clientIds).join('\n'), {
+      code: 'TANGAROA_CLIENT_IDS',
+    });
+  // The list is not enumerable, because a client accepts only a genesis without further fields.
+  return Object.defineProperty({ ...cluster.genesis, clientIds }, 'clientIds', {
+    enumerable: false,
+  });
 }
 
 /** Finds the key that signs for the new cluster: that of any administrator whose key was copied. */
@@ -102,6 +115,11 @@ async function administratorIn(
   }
   const { secretKey } = await readKeyFile(clientKeyFile(staging, found.name), 'client');
   return { id: found.id, secretKey };
+}
+
+export interface RestoredGenesis extends Genesis {
+  /** The clients whose `context.client.id` has changed. */
+  readonly clientIds: readonly ChangedClientId[];
 }
 
 export interface RestoreOptions {
