@@ -77,6 +77,16 @@ test('W22: a page of a short list does not read what others have written', async
   expect(new Set(ask.mock.calls.map(([{ type }]) => type))).toEqual(new Set(['range']));
 });
 
+test('W22: a gateway counts again after writes, and downloads no history', async () => {
+  const { node, run, list } = await openLists();
+  const ask = vi.spyOn(node, 'ask');
+  Object.assign(node, { newest: node.ask.bind(node) });
+  await list('1');
+  await run(txn([put('0', 'a value of another program'), put('300', '')]));
+  expect(await list('101\0')).toEqual({ keys: ['102'], count: 100 });
+  expect(new Set(ask.mock.calls.map(([{ type }]) => type))).toEqual(new Set(['range']));
+});
+
 test('W4: a count does not rest on a revision from which a sweep has deleted a write', async () => {
   const { run, list } = await openLists();
   await list('1');

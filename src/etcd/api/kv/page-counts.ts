@@ -1,6 +1,6 @@
 /**
  * W22: caches how many keys follow the end of a page. Otherwise each page would have to count the rest of the range
- * again. For a page at a later revision, the history shows how that number has changed.
+ * again. For a page at a later revision, a node's history shows how that number has changed.
  */
 import { toBinaryString } from '../../../base/bytes.ts';
 import type { EtcdAnswerOfType } from '../../machine/query.ts';
@@ -102,6 +102,8 @@ async function updateCount(
   to: WriteId,
   earlier: KeyCount,
 ): Promise<number | null> {
+  // A gateway would download the history from every voter, with the values of all keys.
+  if (view.isGateway) return null;
   let { at: from, count } = earlier;
   if (from.place > 0 || to.place > 0 || to.revision < from.revision) return null;
   for (let left = earlier.count; left > 0; left -= view.sizes.keysPerHistoryPage) {

@@ -102,9 +102,13 @@ export class EtcdStateReader {
     this.sealing = sealing;
     this.sizes = sizes;
     this.#keyQueries = new CallQueue(() => KEY_QUERIES_MAX, time);
-    const lists = LIST_QUERIES_MAX[node.newest === undefined ? 'node' : 'gateway'];
+    const lists = LIST_QUERIES_MAX[this.isGateway ? 'gateway' : 'node'];
     this.#listQueries = new CallQueue(() => lists, time);
     this.#stop = node.watch(({ applied }) => this.#wake(applied));
+  }
+
+  get isGateway(): boolean {
+    return this.#node.newest !== undefined;
   }
 
   get progress(): BackendProgress {

@@ -17,6 +17,7 @@ export type ReadFreshness =
 interface ViewSource {
   readonly pool: MemoryPool;
   readonly sizes: EtcdServerSizes;
+  readonly isGateway: boolean;
   readonly progress: BackendProgress;
   ask<Q extends EtcdDataQuery>(
     query: Q,
@@ -45,6 +46,10 @@ export class RevisionView {
 
   get sizes(): EtcdServerSizes {
     return this.#state.sizes;
+  }
+
+  get isGateway(): boolean {
+    return this.#state.isGateway;
   }
 
   get pool(): MemoryPool {
