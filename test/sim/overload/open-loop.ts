@@ -81,6 +81,11 @@ export class LoadedCluster {
     return Math.max(...this.timed.world.nodes.map((node) => node.poll()?.applied.index ?? 0));
   }
 
+  /** The latencies of the ended calls, in ascending order. */
+  get latenciesMs(): readonly number[] {
+    return this.ended.map((call) => call.endedMs - call.beganMs).sort((a, b) => a - b);
+  }
+
   limit({ bytesPerMs = Infinity, work, distanceMs = 0 }: Omit<Setting, 'valueBytes'>): void {
     const clients = new Set(this.timed.clientIds);
     const isUp = ({ from }: FrameHop): boolean => clients.has(from);
@@ -97,6 +102,16 @@ export class LoadedCluster {
       this.traffic.frames++;
       this.traffic.bytes += hop.bytes;
       return distanceMs + link(hop) + node(hop);
+    };
+  }
+
+  /** Holds back the frames from and to the clients for the next `ms`. */
+  pause(ms: number): void {
+    const { delay, clientIds, nowMs } = this.timed;
+    this.timed.delay = (hop) => {
+      const heldMs = nowMs + ms - hop.sentMs;
+      const isHeld = heldMs > 0 && (clientIds.includes(hop.from) || clientIds.includes(hop.to));
+      return isHeld ? heldMs + delay({ ...hop, sentMs: nowMs + ms }) : delay(hop);
     };
   }
 
