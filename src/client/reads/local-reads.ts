@@ -20,6 +20,7 @@ import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { WaitingCaller, CancelReason } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 import type { OpenQuery, PairedAnswer } from './open-queries.ts';
+import { ReadRepeatPolicy } from './repeat-policy.ts';
 
 const PENDING_MAX = 4_096;
 /** The most queries in flight to a node: half of what the node accepts from a client (L2). */
@@ -64,8 +65,8 @@ interface PendingRead extends WaitingCall {
   readonly linksEnded: number;
   attempts: number;
   resendAtMs: number;
-  /** Until then, a repeat waits while the node transfers large frames. */
-  patientUntilMs: number;
+  /** When the last copy was sent. */
+  sentMs: number;
   readonly caller: WaitingCaller<LocalReadAnswer>;
 }
 
@@ -83,6 +84,7 @@ export class NodeQuerySender {
   readonly #pending = new Set<PendingRead>();
   /** C14: each node has a window of its own, so that a slow node delays no query to another. */
   readonly #windows = new WeakMap<ClientLink, AdmissionWindow>();
+  readonly #repeats = new ReadRepeatPolicy();
   #turn: number;
   isClosed = false;
 
@@ -136,7 +138,7 @@ export class NodeQuerySender {
         refusedBy: new Set(),
         attempts: 0,
         resendAtMs: 0,
-        patientUntilMs: 0,
+        sentMs: 0,
         caller: this.#deps.deadlines.begin(options, {
           resolve,
           reject,
@@ -155,7 +157,7 @@ export class NodeQuerySender {
     for (const attempt of [...read.abandoned, read.asked]) {
       if (attempt?.link !== link || attempt.batch === null) continue;
       // C14: the answer may be to the node's first copy, so the time since a later one is no latency (Karn's rule).
-      if (isFirst) this.#windowOf(link).onAnswer(attempt.batch, [reply.result]);
+      if (isFirst) this.#measure(link, attempt.batch, reply.result);
       else this.#windowOf(link).cancel(attempt.batch);
       isFirst = false;
       read.abandoned.delete(attempt);
@@ -167,6 +169,13 @@ export class NodeQuerySender {
       read.caller.resolve({ node: link.id, index: applied, result: reply.result, digest });
     }
     this.#admitAt(link);
+  }
+
+  #measure(link: ClientLink, batch: OutstandingBatch, result: Uint8Array): void {
+    const { clock, identity } = this.#deps;
+    const faults = identity.faults(identity.configuration.voters.length);
+    this.#windowOf(link).onAnswer(batch, [result]);
+    this.#repeats.onAnswer(link.id, batch.sentMs, clock.monotonicMs(), faults);
   }
 
   /**
@@ -195,6 +204,7 @@ export class NodeQuerySender {
   }
 
   linkUp(link: ClientLink): void {
+    this.#repeats.endBackoff();
     for (const read of this.#pending) {
       if (read.asked !== null || (read.target ?? link) !== link) continue;
       read.resendAtMs = 0;
@@ -216,11 +226,22 @@ export class NodeQuerySender {
     for (const read of this.#pending)
       if (read.round !== null && isOver(read.round, nowMs))
         read.caller.giveUp({ type: 'timeout', afterMs: 0 });
-      else if (isRepeatDue(read, nowMs)) this.#send(read);
+      else if (nowMs >= read.resendAtMs && this.#admitRepeat(read, nowMs)) this.#send(read);
     for (const link of this.#deps.links.all) {
       this.#windows.get(link)?.tick(nowMs);
       if (this.#pending.size > 0) this.#admitAt(link);
     }
+  }
+
+  /** C5: decides on a query whose timer has ended. One that is not in flight waits for room, except for the client's own. */
+  #admitRepeat({ asked, target, isOwn, sentMs, caller }: PendingRead, nowMs: number): boolean {
+    if (asked === null) return isOwn;
+    // The answer may be arriving. A node can trickle bytes, so it gains only half of the caller's time.
+    if (asked.link.isTransferring && nowMs < (sentMs + caller.deadlineMs) / 2) return false;
+    if (!this.#repeats.isLate(sentMs, caller.deadlineMs, nowMs)) return false;
+    if (target !== null) return true;
+    const isServed = this.#deps.links.all.some((link) => this.#servesAnyQuery(link));
+    return isServed && this.#repeats.admit(sentMs, nowMs);
   }
 
   failAll(error: TangaroaError): void {
@@ -273,7 +294,8 @@ export class NodeQuerySender {
       ? [target]
       : this.#deps.links.all.filter((link) => this.#servesAnyQuery(link));
     const free = links.filter((link) => isOwn || asked !== null || this.#hasRoom(link));
-    const link = free[target ? 0 : this.#turn++ % free.length];
+    const others = free.length > 1 ? free.filter((link) => link !== asked?.link) : free;
+    const link = others[target ? 0 : this.#turn++ % others.length];
     if (link?.isUp === true) this.#sendTo(link, read);
     else read.resendAtMs = 0;
   }
@@ -285,7 +307,7 @@ export class NodeQuerySender {
     read.resendAtMs = nowMs + delayMs + random.below(delayMs >> 2);
     if (!read.query.sendTo(link)) return;
     read.attempts++;
-    read.patientUntilMs = (nowMs + read.caller.deadlineMs) / 2;
+    read.sentMs = nowMs;
     link.expectAnswer();
     if (read.asked?.link === link) return;
     this.#abandon(read);
@@ -346,18 +368,6 @@ export class NodeQuerySender {
   #closeIfDone(read: PendingRead): void {
     if (!this.#pending.has(read) && read.abandoned.size === 0) read.query.close();
   }
-}
-
-/**
- * C5: a query is repeated when its timer ends, unless its answer may be arriving. A node can trickle bytes, so it gains
- * only half of the caller's time. A query that is not in flight waits for room instead, except for the client's own.
- */
-function isRepeatDue(
-  { asked, isOwn, resendAtMs, patientUntilMs }: PendingRead,
-  nowMs: number,
-): boolean {
-  if (nowMs < resendAtMs) return false;
-  return asked === null ? isOwn : nowMs >= patientUntilMs || !asked.link.isTransferring;
 }
 
 /** For a query to a specific node, narrows the error's list of missing nodes to that node. */

@@ -31,6 +31,8 @@ const RETRY_BACKOFF = { minMs: 10, maxMs: 100 } as const;
  * add load to a slow cluster. This limit is for queries that were lost.
  */
 const SILENCE_MS = 4_000;
+/** The limit grows with the time of the previous round. Otherwise each read behind a long queue would be sent twice. */
+const SILENCE_MS_MAX = 24_000;
 /** After f+1 voters, the others get this time, and twice as long as those have taken. */
 const POLL_TIMEOUT_MS = 500;
 const ROUNDS_MAX = 8;
@@ -79,7 +81,7 @@ export interface QuorumPollRoundOptions {
   readonly round: number;
   /** When a long poll ends, which waits for an entry that may not be in the log yet; null for other polls. */
   readonly longPollEndMs: number | null;
-  /** Plain Raft: how long the previous round took, or waited in vain. */
+  /** How long the previous round took, or waited in vain. */
   readonly previousMs: number;
   /** The time within which a quorum can answer; Infinity until one has. */
   readonly quorumMs: number;
@@ -118,8 +120,9 @@ export class QuorumPollRound implements RoundFacts {
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
     this.#sentMs = nowMs;
     if (this.isReadIndex) this.overdueMs = nowMs + 2 * options.quorumMs;
+    const silenceMs = Math.min(SILENCE_MS_MAX, Math.max(SILENCE_MS, 3 * options.previousMs));
     this.endMs =
-      options.longPollEndMs ?? nowMs + (this.isReadIndex ? this.#readIndexTimeoutMs() : SILENCE_MS);
+      options.longPollEndMs ?? nowMs + (this.isReadIndex ? this.#readIndexTimeoutMs() : silenceMs);
   }
 
   /**

@@ -39,16 +39,11 @@ async function judge(load: OrdinaryLoad): Promise<boolean> {
   return failures.length === 0;
 }
 
-/** C14 states this limit: the repeat of a local read is answered after the deadline. */
-function hasLateRepeats({ kind, roundTripMs, timeoutMs }: OrdinaryLoad): boolean {
-  return kind === 'local get' && roundTripMs > 400 && timeoutMs < 2 * roundTripMs;
-}
-
 describe('C14: a load that succeeds with the window wide open succeeds with the window', () => {
   test('drawn loads', { tags: 'long', timeout: 1_200_000 }, async () => {
     const numRuns = sized(10, 60);
     let succeeded = 0;
-    const seeds = fc.noBias(fc.nat()).filter((seed) => !hasLateRepeats(drawOrdinaryLoad(seed)));
+    const seeds = fc.noBias(fc.nat());
     const property = fc.asyncProperty(fc.noShrink(seeds), async (seed) => {
       if (await judge(drawOrdinaryLoad(seed))) succeeded++;
     });
@@ -66,11 +61,10 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
     expect(await judge(drawOrdinaryLoad(seed))).toBe(true);
   });
 
-  test('distant local reads need a timeout of two round trips', { tags: 'long' }, async () => {
+  test('distant local reads with a timeout below two round trips', { tags: 'long' }, async () => {
     const bursts = { bursts: 28, callsPerBurst: 44, periodMs: 437, valueBytes: 1_000 };
     const load = { ...PLAIN, ...bursts, kind: 'local get', roundTripMs: 542 } as const;
-    await expect(judge({ ...load, timeoutMs: 855 })).rejects.toThrow('the window fails');
-    expect(await judge({ ...load, timeoutMs: 2 * load.roundTripMs })).toBe(true);
+    expect(await judge({ ...load, timeoutMs: 855 })).toBe(true);
   });
 
   test('the check reports a window that is too small', async () => {
