@@ -386,8 +386,14 @@ export const SEED_MUTANTS: readonly Mutant[] = [
         "if (signer !== from && message.kind !== 'append-entries') return false;",
       ],
     ],
-    seeds: 20,
-    fixed: { mode: { name: 'progress' }, nodes: 4, attacks: ['relay-first'], stormMs: 0 },
+    seeds: 10,
+    fixed: {
+      mode: { name: 'progress' },
+      nodes: 4,
+      attacks: ['relay-first'],
+      stormMs: 0,
+      without: ['programs', 'rogue-clients'],
+    },
   },
   {
     name: 'epoch-proof-keeps-term',

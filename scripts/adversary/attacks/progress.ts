@@ -1,6 +1,6 @@
 /** Attacks that aim at the leadership without breaking anything else. The seeds of `--progress` draw them. */
 import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { AppendEntries } from '../../../src/consensus/model/message.ts';
+import type { AppendEntries, PeerMessage } from '../../../src/consensus/model/message.ts';
 import { BASELINE_FEATURES } from '../../../src/replica/features.ts';
 import type { PeerFeature } from '../../../src/replica/ports.ts';
 import { throttle } from '../pace.ts';
@@ -56,7 +56,9 @@ const relayFirst: TangaroaAttackDescriptor = {
   tries:
     "passes honest nodes' messages on to a voter before the originals arrive, so that it throttles their signers (M6, L2)",
   make: (me) => {
-    const relaysAllKinds = me.random.chance(1, 2);
+    // Relayed heartbeats would keep a throttled leader in office. So some traitors relay only what makes a large entry stale.
+    const relaysAll = me.random.chance(1, 3);
+    let isAfterLarge = false;
     let luredIn = 0;
     return {
       // The invented position makes the victim fetch from the traitor. From then on it takes late answers.
@@ -72,19 +74,23 @@ const relayFirst: TangaroaAttackDescriptor = {
         if (to !== me.id && !UNICAST.has(message.kind)) return;
         const victim = to === me.id ? victimOf(me) : (to as NodeId);
         if (victim === undefined || victim === from) return;
-        if (message.kind === 'append-entries') {
-          const body = {
-            entries: message.entries,
-            headers: [],
-            leader: message.signed,
-            commit: null,
-          };
-          if (body.entries.length > 0)
-            me.send(victim, me.forge.body(me.id, { kind: 'entries', body }));
-          if (isLarge(message)) return;
-        } else if (!relaysAllKinds) return;
-        me.log(`relays a message of ${from} to ${victim}: ${message.kind}`);
-        me.send(victim, message);
+        const relay = (copy: PeerMessage): void => {
+          me.log(`passes a message of ${from} on to ${victim} as ${copy.kind}`);
+          me.send(victim, copy);
+        };
+        if (message.kind !== 'append-entries' || message.entries.length === 0) {
+          if (relaysAll) relay(message);
+          return;
+        }
+        const body = {
+          entries: message.entries,
+          headers: [],
+          leader: message.signed,
+          commit: null,
+        };
+        relay(me.forge.body(me.id, { kind: 'entries', body }));
+        if (!isLarge(message) && (relaysAll || isAfterLarge)) relay(message);
+        isAfterLarge = isLarge(message);
       },
     };
   },

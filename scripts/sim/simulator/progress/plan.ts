@@ -30,19 +30,21 @@ export function drawProgressPlan(
   const further = PROGRESS_ATTACKS.filter(() => random.chance(1, 3) && fixed.attacks === null).map(
     ({ name }) => ({ name, trigger: randomAttackTrigger(random) }),
   );
+  const relays = (fixed.attacks ?? further.map(({ name }) => name)).includes('relay-first');
+  const isSmall = nodes === 4 && drawn.traitors.length === 1 && !fixed.snapshots;
+  const hasLargeWrites = relays && isSmall && (fixed.attacks !== null || random.chance(1, 3));
   // Without faults, only the first candidates ever lead.
   const leadInARow = random.chance(1, 3);
   const traitors = drawn.traitors.map((traitor, at) => ({
     ...traitor,
-    node: leadInARow ? at : traitor.node,
+    // Large writes are expensive, and show nothing unless an honest node leads.
+    node: Math.max(Number(hasLargeWrites), leadInARow ? at : traitor.node),
     attacks: [...traitor.attacks, ...further],
   }));
   const honest = genesisNodeNames(nodes).filter((_, at) =>
     traitors.every(({ node }) => node !== at),
   );
   const handicap = honest.length === 0 ? null : random.pick([null, 'slow', 'absent']);
-  const relays = traitors.some(({ attacks }) => attacks.some(({ name }) => name === 'relay-first'));
-  const hasLargeWrites = random.chance(1, 2) && relays && nodes === 4 && !fixed.snapshots;
   return {
     ...drawn,
     traitors,

@@ -56,7 +56,8 @@ export async function runProgress(
   if (plan.hasLargeWrites) {
     writeLargeValues(world, openClientInSimulator(large, world));
     await writer.writeFor(LARGE_WRITES.count * LARGE_WRITES.everyMs);
-  } else await writer.writeFor(WATCH_MS);
+  }
+  await writer.writeFor(WATCH_MS);
   const untilMs = scheduler.nowMs + BACKOFF_MS_MAX;
   const mustFall = (status: CoreStatus): boolean =>
     status.backoff > 0 && terms.candidateOf(status) !== null;
