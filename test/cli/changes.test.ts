@@ -302,6 +302,7 @@ test('leader transfer names the node that really leads, and fails if another one
   const { code, out, err } = await stage.run('leader', 'transfer', 'n2');
   expect([code, out]).toEqual([6, '']);
   expect(err).toContain('n2 has not taken over in epoch 2: n3 leads');
+  expect(await stage.out('change', 'show', '--wait', '10s')).toContain('epoch 2: n3 leads');
 });
 
 describe('join', () => {
