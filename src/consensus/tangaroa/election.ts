@@ -17,6 +17,7 @@ import { becomeLeader } from './leader.ts';
 import type { TangaroaState } from './state.ts';
 import { emitLogEffect, emitSendEffect } from '../core-state.ts';
 import { electionBaseKey } from './term.ts';
+import { fetchFromRefusingVoter } from './fetch.ts';
 
 /**
  * E2, E3: asks for votes. The base is the highest known certificate whose entries the candidate holds. The candidate
@@ -167,6 +168,7 @@ export function onVoteRefusal(
   if (role.type !== 'candidate' || role.refusals.has(signed.signer)) return;
   const base = electionBaseOf(certificate);
   if (base.rank.epoch !== s.epoch || base.rank.term >= s.term) return;
-  if (compareCertificateRanks(base.rank, role.base.rank) > 0)
-    role.refusals.set(signed.signer, base);
+  if (compareCertificateRanks(base.rank, role.base.rank) <= 0) return;
+  role.refusals.set(signed.signer, base);
+  fetchFromRefusingVoter(s, signed.signer, base.position);
 }

@@ -12,7 +12,7 @@ import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
-import { highestValueOfBlockingSet } from '../model/quorum.ts';
+import { highestValueOfBlockingSet, blockingSetSize } from '../model/quorum.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
@@ -148,6 +148,23 @@ export function fetchMissingEntries(s: TangaroaState): void {
   const body = { from: firstMissing(s, target, nextStart(s, peer)), head: target.head };
   f.turns.onRequest(peer, body.from, nowMs);
   f.pacer.onRequest(peer, nowMs);
+  emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
+}
+
+/**
+ * E3: asks a voter for the log that its refusal names, even while another fetch is under way. Otherwise faulty voters
+ * could refuse first, and let their turns outlast the term. Of f+1 voters that name one position, one is honest.
+ */
+export function fetchFromRefusingVoter(s: TangaroaState, peer: NodeId, head: Position): void {
+  if (s.role.type !== 'candidate' || s.fetching.turns === null) return;
+  if (head.index <= s.chain.committed.index || s.chain.holds(head)) return;
+  const refusals = [...s.role.refusals.values()].filter(
+    ({ position }) => position.hash === head.hash,
+  );
+  if (refusals.length > blockingSetSize(s.configuration.voters.length)) return;
+  const target: FetchTarget = { head, peer, proof: 'certificate' };
+  s.fetching.asked.set(peer, keyOf(target, peer));
+  const body = { from: firstMissing(s, target, 'commit index'), head };
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 

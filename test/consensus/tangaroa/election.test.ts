@@ -327,3 +327,14 @@ test('E7: with two vote bundles, the entry that opens the term may lie above the
   p.run(20);
   expect(p.status).toMatchObject({ term: 3, accepted: positionOf(first) });
 });
+
+test('E3: a candidate fetches from f+1 refusing voters at once, so silent ones cannot use up its term', () => {
+  const p = new ScriptedPeers(2, 7);
+  const entries = p.chain(1, 2);
+  const certificate = p.certificate('prepare', entries.slice(-1));
+  p.enters(2);
+  for (const voter of [1, 3, 4, 5]) p.refuses(voter, 2, certificate);
+  expect(p.sentTo('fetch-entries')).toEqual(['n1', 'n3', 'n4']);
+  p.serves({ entries }, 4);
+  expect(p.sent('request-vote').at(-1)?.certificate).toBe(certificate);
+});
