@@ -1,6 +1,6 @@
 /**
  * Checks the steps of "Why it makes progress" in docs/specification/protocol.md, from the moment at which the network
- * becomes timely. The sentences that excuse a term are quoted from docs/fault-model.md.
+ * becomes timely. They excuse none of the exceptions that docs/fault-model.md lists.
  */
 import type { CoreStatus } from '../../../../src/consensus/core.ts';
 import {
@@ -130,7 +130,8 @@ export class ProgressDeadline {
   /** Must be called regularly during the wait, with the status of each honest voter. */
   check(honest: readonly Pick<CoreStatus, 'epoch' | 'term' | 'backoff'>[]): void {
     for (const { epoch, term, backoff } of honest)
-      if (this.#terms.candidateOf({ epoch, term }) === null)
+      // A node that is still starting has term 0.
+      if (term > 0 && this.#terms.candidateOf({ epoch, term }) === null)
         this.#backoffs.set(term, Math.max(backoff, this.#backoffs.get(term) ?? 0));
     let timeouts = 0;
     for (const backoff of this.#backoffs.values()) timeouts += SINGLED_OUT_TIMEOUTS * 2 ** backoff;

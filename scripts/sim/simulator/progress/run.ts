@@ -71,7 +71,7 @@ export async function runProgress(
 }
 
 function statusesOf({ honestNodes }: SimCluster): readonly CoreStatus[] {
-  return honestNodes.map(({ status }) => status);
+  return honestNodes.map(({ core, status }) => core?.core.status() ?? status);
 }
 
 /** Starts the nodes, and returns how often each fault happened. */
@@ -99,10 +99,7 @@ async function runUntilTimely(
     storm.exercised.set('absences', (storm.exercised.get('absences') ?? 0) + 1);
   }
   setDelays(world, plan);
-  const doomed =
-    scheduler.nowMs === 0
-      ? 0
-      : Math.max(...world.honestNodes.map((node) => (node.poll()?.core ?? node.status).term));
+  const doomed = scheduler.nowMs === 0 ? 0 : Math.max(...statusesOf(world).map(({ term }) => term));
   terms.from = { epoch: history.configuration.epoch, term: (doomed + 1) as Term };
   world.trace.add(scheduler.nowMs, 'network', `is timely, after term ${doomed}`);
   return storm.exercised;
