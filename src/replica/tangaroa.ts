@@ -8,6 +8,7 @@ import type { WireContext } from '../wire/context.ts';
 import { countMessageSignatures } from '../wire/signature-count.ts';
 import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
 import type { InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
+import { certifiedPosition } from '../consensus/model/certificate.ts';
 
 /** Messages are signed by their senders (M1), and verified before they are used. */
 export function tangaroaMessageCodec(deps: {
@@ -17,6 +18,16 @@ export function tangaroaMessageCodec(deps: {
 }): PeerMessageCodec<PeerMessage> {
   const { context, verifier, signer } = deps;
   const newest = new Map<NodeId, AppendEntriesStatement>();
+  const shownCommits = new Map<NodeId, number>();
+  /** L2: a faulty signer can make a certificate slow to check. So the leader is charged only for repeating it. */
+  const showsNewCommit = (message: PeerMessage): boolean => {
+    if (message.kind !== 'append-entries' || message.entries.length > 0 || message.commit === null)
+      return false;
+    const { index } = certifiedPosition(message.commit);
+    if (index <= (shownCommits.get(message.signed.signer) ?? 0)) return false;
+    shownCommits.set(message.signed.signer, index);
+    return true;
+  };
   return {
     encode: encodePeerMessage,
     decode: (frame) => decodePeerMessage(frame, context),
@@ -29,8 +40,9 @@ export function tangaroaMessageCodec(deps: {
         : null,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
     isUseful: (message, term) =>
-      isUseful(message, term) &&
-      (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed)),
+      showsNewCommit(message) ||
+      (isUseful(message, term) &&
+        (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed))),
     // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other
     // messages.
     verify: (message, proven) =>

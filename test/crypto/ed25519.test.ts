@@ -13,8 +13,16 @@ import {
   type NativeEd25519,
 } from '../../src/crypto/ed25519.ts';
 import { loadSodium, nativeDigest, nodeCryptoEd25519 } from '../../src/platform/native-crypto.ts';
-import { hex, itemAt, testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
+import {
+  hex,
+  itemAt,
+  testSecretKey,
+  makeTestCluster,
+  certificateOf,
+  chainOf,
+} from '../../scripts/lib/fixtures/crypto.ts';
 import { ED25519_VECTORS } from './ed25519-vectors.ts';
+import { signingBytes } from '../../src/consensus/model/signing.ts';
 
 const sodium = loadSodium();
 const natives: readonly NativeEd25519[] =
@@ -124,7 +132,7 @@ describe('L3: all libraries agree', () => {
     'c7176a703d4dd84fba3c0b760d10670f2a2053fa2c39ccc64ec7fd7792ac03fa',
   );
   const small = Array.from({ length: 8 }, (_, i) => order8.multiply(BigInt(i), false));
-  const secretKey = testSecretKey(77);
+  const secretKey = testSecretKey(0);
   const { scalar, point } = noble.utils.getExtendedPublicKey(secretKey);
 
   /** A signature that satisfies the cofactored equation: R = [r]B and the key have points of small order added. */
@@ -148,6 +156,20 @@ describe('L3: all libraries agree', () => {
       // Here R itself is of small order.
       expect(verdicts(signWith(Uint8Array.of(i), 0n, toR, ZERO))).toEqual(all(false));
     }
+  });
+
+  it('L2: a relayed signature that needs the cofactored equation evicts no other one from the cache', () => {
+    const cluster = makeTestCluster(4, { ed25519: portableEd25519 });
+    const { signatures } = cluster.verifier;
+    const signed = itemAt(certificateOf(cluster, 'commit', chainOf(cluster, 1)).responses, 0);
+    const bytes = signingBytes(cluster.context.clusterId, signed.signer, signed.statement);
+    const checksOf = (r: bigint): number => {
+      const before = signatures.checked;
+      const { signature } = signWith(bytes, r, order8, ZERO);
+      expect(signatures.relayed({ ...signed, signature })).toBeNull();
+      return signatures.checked - before;
+    };
+    expect([5n, 6n, 5n].map(checksOf)).toEqual([41, 41, 0]);
   });
 
   it('on keys that no configuration may have', () => {

@@ -81,7 +81,10 @@ export function storeEarlyEntries(s: TangaroaState): boolean {
 export function answerHeartbeat(s: TangaroaState, isLeaderBehind: boolean): void {
   const isStuck = s.leader.headAtHeartbeat > s.chain.committed.index;
   const idleMs = s.now.monotonicMs - Math.max(s.committedAtMs, s.leader.answeredAtMs);
-  if (isStuck || isLeaderBehind || idleMs >= IDLE_REPEAT_MS) {
+  // L2: peers charge this voter for each repeat, so a flood of heartbeats must not multiply them.
+  const isDue =
+    s.now.monotonicMs - s.leader.answeredAtMs >= s.configuration.parameters.heartbeatIntervalMs / 2;
+  if (isDue && (isStuck || isLeaderBehind || idleMs >= IDLE_REPEAT_MS)) {
     s.leader.answeredAtMs = s.now.monotonicMs;
     resendLastResponse(s, ALL_PEERS);
   }

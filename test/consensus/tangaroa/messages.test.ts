@@ -324,3 +324,27 @@ test('M6: a node takes a message only from its signer', () => {
   for (const message of messages)
     expect([p.wants(message), p.wants(message, idOf(4))], message.kind).toEqual([true, false]);
 });
+
+test('M3, L2: a flood of heartbeats does not make a voter flood its peers', () => {
+  const p = new ScriptedPeers(2);
+  const opening = p.termEntry(1);
+  p.appends([opening]);
+  p.responds([1, 3], opening, opening);
+  p.run(200);
+  p.forget();
+  for (let count = 0; count < 100; count++) p.heartbeats(opening);
+  expect(p.sentTo('append-entries-response')).toHaveLength(3);
+});
+
+test('N6, L2: a follower cannot replace the commit certificate that heartbeats repeat', () => {
+  const p = new ScriptedPeers(1);
+  p.tick();
+  p.votes([2, 3], 1);
+  const opening = p.sent('append-entries')[0]!.entries[0]!;
+  p.responds([2, 3], opening, opening);
+  const repeated = () => (p.run(200), p.sent('append-entries').at(-1)!.commit);
+  const own = repeated();
+  p.tell(4, { ...p.suspect(4, 2), certificate: p.certificate('commit', [opening]) });
+  expect(own).not.toBeNull();
+  expect(repeated()).toBe(own);
+});
