@@ -240,8 +240,8 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     why: 'a candidate that lacks entries fetches them, and is elected',
     edits: [
       [
-        'if (compareCertificateRanks(base.rank, role.base.rank) > 0) role.refusals.set',
-        'if (base.rank.term > s.term) role.refusals.set',
+        'if (compareCertificateRanks(base.rank, role.base.rank) <= 0) return;',
+        'if (s.term > 0) return;',
       ],
     ],
   },
