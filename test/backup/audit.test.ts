@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-directory.ts';
 import { readBackupItems } from '../../src/backup/items.ts';
 import { backupVerifyContextFor } from '../../src/backup/proven-snapshot.ts';
-import { ZERO_HASH } from '../../src/consensus/model/ids.ts';
+import { ZERO_HASH, type ClusterId } from '../../src/consensus/model/ids.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { utf8 } from '../../src/base/bytes.ts';
 import {
@@ -20,6 +20,7 @@ import { bestNativeEd25519, nativeDigest } from '../../src/platform/native-crypt
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { encodeCompactionRecord } from '../../src/wire/record.ts';
 import { openNodeDatabase, type NodeDatabase } from '../../src/storage/databases.ts';
+import { TERM_RECORD } from '../../src/storage/log-records.ts';
 import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
@@ -163,25 +164,28 @@ test('a state that does not follow from the log', async () => {
   rmSync(copy, { recursive: true });
 });
 
-type StateChange = (state: NodeDatabase) => Promise<unknown>;
+type DatabaseChange = (state: NodeDatabase) => Promise<unknown>;
 
-/** Audits a copy of the node with a changed state. */
-async function auditWith(change: StateChange) {
+/** Audits a copy of the node with a changed database. */
+async function auditWith(change: DatabaseChange, part: 'state' | 'log' = 'state') {
   const copy = stage.path('changed');
   rmSync(copy, { recursive: true, force: true });
   cpSync(node(), copy, { recursive: true });
-  const { database } = await openNodeDatabase(copy, 'state');
-  await change(database)
-    .then(() => flushMemtable(database))
-    .finally(() => database.close());
+  const { database } = await openNodeDatabase(copy, part);
+  try {
+    await change(database);
+    await flushMemtable(database);
+  } finally {
+    await database.close();
+  }
   return stage.run('audit', copy, '--json');
 }
 
-function withApplied(fields: object): StateChange {
+function withApplied(fields: object): DatabaseChange {
   return (state) => {
     const applied = APPLIED_POSITION_LAYOUT.decode(
       APPLIED_POSITION_KEY,
-      state.getSync(APPLIED_POSITION_KEY)!,
+      state.getSync(APPLIED_POSITION_KEY),
     );
     return put(
       state,
@@ -198,7 +202,7 @@ function renameGreeting(state: NodeDatabase): Promise<void> {
   return batch.write({ sync: false });
 }
 
-test.each<[string, StateChange]>([
+test.each<[string, DatabaseChange]>([
   ['was built from a different entry', withApplied({ hash: ZERO_HASH })],
   [
     'has the same records as a replay of the log, but a different digest',
@@ -214,12 +218,23 @@ test.each<[string, StateChange]>([
   expect([code, out + err]).toEqual([3, expect.stringContaining(reason)]);
 });
 
-test.each<[string, StateChange]>([
+test.each<[string, DatabaseChange]>([
   ['is older than the snapshot', withApplied({ index: 1 })],
   ['is empty', (state) => state.clear(ALL_KEYS)],
 ])('an audit skips a state that %s, because the node will rebuild it', async (_, change) => {
   const { code, out } = await auditWith(change);
   expect([code, JSON.parse(out)]).toMatchObject([0, { state: null }]);
+});
+
+test('an audit names a damaged promise, and what the operator must do', async () => {
+  const { err } = await auditWith((log) => put(log, TERM_RECORD.key, Uint8Array.of(1)), 'log');
+  expect(err).toMatch(/"unreadable".*changed: the term record .* only with a new key/u);
+});
+
+test('sources of two clusters are not combined', async () => {
+  const own = await openBackup(backup());
+  const other = { ...own, genesis: { ...own.genesis, clusterId: 'c1'.repeat(32) as ClusterId } };
+  expect(() => backupVerifyContextFor([own, other])).toThrow('belongs to a different cluster');
 });
 
 test('B2: a backup is refused if its header is not the signed one', async () => {

@@ -4,7 +4,11 @@ import { certificateOf, chainOf, itemAt, bundleOf } from '../../scripts/lib/fixt
 import { proveNextEpoch } from '../../scripts/lib/fixtures/epochs.ts';
 import { limits } from '../../src/base/limits.ts';
 import { auditLog } from '../../src/backup/audit-log.ts';
-import { readStoppedNodeLog, type StoppedNodeLogCopy } from '../../src/backup/offline-log.ts';
+import {
+  readLogEntries,
+  readStoppedNodeLog,
+  type StoppedNodeLogCopy,
+} from '../../src/backup/offline-log.ts';
 import { decodeSignedManifest } from '../../src/backup/proven-snapshot.ts';
 import { chooseRecoveryChain } from '../../src/backup/recovery-chain.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
@@ -186,4 +190,16 @@ test('B2: a manifest must be readable, and of the signed entry', () => {
   expect(decodeSignedManifest(MANIFEST, positionOf(at(5))).ok).toBe(true);
   expect(decodeSignedManifest(MANIFEST, positionOf(conflictingEntry(5))).ok).toBe(false);
   expect(decodeSignedManifest(MANIFEST.subarray(1), positionOf(at(5))).ok).toBe(false);
+});
+
+test('a restore does not take a certificate for another entry as a lost entry', async () => {
+  const copy = await stoppedLogOf(2, CHAIN, committedRecord([conflictingEntry(4)]), COMMITTED);
+  await expect(readForRestore(copy)).rejects.toThrow('certificate 4 is for a different entry');
+});
+
+test('K4: leftover entries below the beginning of a log are not read', async () => {
+  const log = await readForAudit(await truncatedLog());
+  const readFrom = (index: number) =>
+    readLogEntries(log, index as LogIndex, positionOf(at(7)), cluster.context);
+  expect([(await readFrom(3)).length, (await readFrom(4)).length]).toEqual([0, 4]);
 });

@@ -189,7 +189,28 @@ async function damaged(): Promise<StoppedNodeLogCopy> {
 test('D6: an entry that one log has lost comes from another log, or the chain ends below it', async () => {
   const repaired = await choose(await stoppedLogOf(2, CHAIN.slice(0, 4)), await damaged());
   expect(repaired.last.hash).toBe(itemAt(CHAIN, -1).hash);
+  expect(repaired.log.warnings).toEqual([]);
   const { last, log } = await choose(await damaged());
   expect(last.hash).toBe(itemAt(CHAIN, 1).hash);
   expect(log.warnings).toEqual(['its entry 4 is lost, and none of the given directories has it']);
+});
+
+test('two prepare certificates of one term for different chains prove a fork', async () => {
+  const own = conflictingEntry(5);
+  const choice = choose(
+    await stoppedLogOf(2, CHAIN, preparedRecord(CHAIN.slice(-1))),
+    await stoppedLogOf(3, [...CHAIN.slice(0, 3), own], preparedRecord([own])),
+  );
+  await expect(choice).rejects.toMatchObject({ code: 'forked' });
+});
+
+test('two logs that end an epoch with different entries prove a fork', async () => {
+  const endedBy = (node: number): Promise<StoppedNodeLogCopy> => {
+    const entry = entryOn(itemAt(CHAIN, -1), signedChange(node));
+    const proof = { entry, headers: [], certificate: certificateOf(cluster, 'commit', [entry]) };
+    return stoppedLogOf(node, [...CHAIN, entry], { type: 'epoch', proof });
+  };
+  await expect(choose(await endedBy(2), await endedBy(3))).rejects.toMatchObject({
+    code: 'forked',
+  });
 });

@@ -67,3 +67,16 @@ test('a number must be complete, and not padded with zeros', () => {
   expect(() => new LevelDbDecoder(Buffer.of(1)).uint(2)).toThrow('truncated');
   expect(() => new LevelDbDecoder(Buffer.of(129, 0)).varint()).toThrow('padded');
 });
+
+test('D6: a torn manifest whose journal is gone has lost an edit', async () => {
+  const manifest = fileLike('MANIFEST');
+  writeFileSync(manifest, withWrite(Buffer.of(2, 99))(readFileSync(manifest)).subarray(0, -1));
+  expect(await damage(false)).toBeNull();
+  rmSync(fileLike('.log'));
+  expect(await damage(false)).toBe(`${manifest} differs from the file that was written`);
+});
+
+test('D6: a journal that the manifest has dropped is not read', async () => {
+  writeFileSync(join(directory, '000001.log'), withoutSecondWrite(readFileSync(fileLike('.log'))));
+  expect(await damage()).toBeNull();
+});

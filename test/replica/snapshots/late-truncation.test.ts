@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
+import { decodeManifest } from '../../../src/wire/snapshot.ts';
 import { SnapshotTestNetwork, type FourNodes, type SnapshotTestNode } from './nodes-with-states.ts';
 
 test.each([16, 32])(
@@ -87,4 +88,19 @@ test('K4: a snapshot stays if the log has not accepted its successor', async () 
   await net.run(35, 82);
   expect(refused).not.toEqual([]);
   expect(node.parts.has(node.cuts.at(-1)!.checkpoints[0]!.statement.snapshot)).toBe(true);
+});
+
+test('K7: a waiting truncation is dropped if the node has replaced its snapshot', async () => {
+  const net = new SnapshotTestNetwork();
+  const [node] = net.nodes as FourNodes;
+  await net.run(1, 34);
+  const { checkpoints } = node.cuts.at(-1)!;
+  const manifest = decodeManifest(node.parts.all.get(checkpoints[0]!.statement.snapshot)!);
+  let end = (): void => undefined;
+  node.catchingUp = new Promise((resolve) => (end = resolve));
+  await net.run(35, 50);
+  if (manifest.ok) node.snapshots.resume({ manifest: manifest.value, checkpoints });
+  end();
+  await net.settle();
+  expect(net.nodes.map(({ named }) => named)).toEqual([32, 48, 48, 48]);
 });

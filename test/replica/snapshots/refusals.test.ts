@@ -1,11 +1,17 @@
-/** K5, K6, L2: tests frames that no honest peer sends. */
+/** K5, K6, L2: tests what a node refuses to accept or to send. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { positionOf } from '../../../src/consensus/model/entry.ts';
-import type { LogIndex } from '../../../src/consensus/model/ids.ts';
+import { ZERO_HASH, type Epoch, type LogIndex } from '../../../src/consensus/model/ids.ts';
 import { SNAPSHOT_PARTS_IN_FLIGHT } from '../../../src/replica/snapshots/ports.ts';
 import { encodeSnapshotFrame, type SnapshotFrame } from '../../../src/wire/snapshot.ts';
-import { context, kindOf, SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
+import {
+  cluster,
+  context,
+  kindOf,
+  SnapshotTestNetwork,
+  type FourNodes,
+} from './nodes-with-states.ts';
 
 /** The node has applied nothing if it `isBehind`. Its peer names the snapshot at entry 32. */
 async function setUp({ isBehind = false } = {}) {
@@ -67,4 +73,37 @@ test('K6: headers beyond the end of a proof are ignored', async () => {
   expect(await answersTo(offer, { kind: 'headers', headers })).toContain('want-headers');
   expect(node.took).toEqual([]);
   expect(node.snapshots.status.snapshots.fetching?.index).toBe(32);
+});
+
+test('K3: a checkpoint entry for an older snapshot does not make the newest one due again', async () => {
+  const { net, node, peer, offer } = await setUp();
+  node.certifiedUpTo = 34;
+  await net.run(35, 50);
+  expect([node.named, peer.named]).toEqual([32, 48]);
+  const content = { kind: 'checkpoint', checkpoints: offer.checkpoints } as const;
+  node.snapshots.applied({ ...net.chain.at(51), content }, ZERO_HASH);
+  await net.pass(500);
+  expect(node.due).toBeNull();
+});
+
+test('K6: a Checkpoint of an unknown epoch causes a new handshake only if its signer lacks the next entry', async () => {
+  const { node, peer, offer, answersTo } = await setUp();
+  const reconnects = async (keepsFrom: number): Promise<boolean> => {
+    const fields = { epoch: 1 as Epoch, keepsFrom: keepsFrom as LogIndex };
+    const signed = cluster.signer(peer.id).sign({ ...offer.checkpoints[0]!.statement, ...fields });
+    await answersTo({ kind: 'checkpoint', signed });
+    return node.log.join().includes('reconnecting');
+  };
+  expect([await reconnects(35), await reconnects(36)]).toEqual([false, true]);
+});
+
+test('K6: a node makes no offer whose epoch it could not prove', async () => {
+  const { net, node, peer, offer } = await setUp();
+  const offers = (): boolean => {
+    node.snapshots.onPeerConnected(peer.id);
+    return net.frames.splice(0).some(({ frame }) => kindOf(frame) === 'offer');
+  };
+  expect(offers()).toBe(true);
+  node.cuts.push({ ...node.cuts.at(-1)!, commit: { ...offer.commit, certificate: null } });
+  expect(offers()).toBe(false);
 });

@@ -89,3 +89,22 @@ test('K8: a repair that ends after the log has named another snapshot is dropped
   expect(node.parts.all.size).toBe(2);
   expect(node.log.join()).not.toContain('snapshot-repaired');
 });
+
+test('K8: a node that stops during a check begins no repair', async () => {
+  const {
+    net,
+    nodes: [node],
+  } = await idleCluster();
+  node.parts.check = () => Promise.resolve(node.snapshots.stop());
+  node.parts.all.clear();
+  await net.pass(3_000);
+  expect(node.log.join()).not.toContain('snapshot-damaged');
+});
+
+test('K8: during a repair, ordinary entries cause no snapshot', async () => {
+  const { net, nodes } = await idleCluster();
+  for (const { parts } of nodes) parts.all.clear();
+  await net.pass(3_000);
+  await net.run(35, 37);
+  expect(nodes[0].log.at(-1)).toContain('snapshot-damaged');
+});

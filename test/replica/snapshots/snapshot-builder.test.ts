@@ -91,3 +91,13 @@ test('K7: the snapshot of a backup reads the whole state if none has done so for
   await node.takeSnapshot(false);
   expect([await readBy(5), await readBy(5), await readBy(5)]).toEqual([0, KEYS.length, 0]);
 });
+
+test('an abandoned snapshot reads no further, and writes no list of parts', async () => {
+  const node = new SnapshotBuilderFixture();
+  for (let key = 0; key < 30; key++) node.write(`${key}`, 'v');
+  node.onRest = () => node.builder.reset(0);
+  node.apply('backup');
+  expect(node.frozen).toBe(1);
+  await expect.poll(() => node.frozen).toBe(0);
+  expect([node.built, node.parts.all.size]).toEqual([[], 0]);
+});

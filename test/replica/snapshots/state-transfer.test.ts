@@ -1,5 +1,6 @@
 /** K6: tests what becomes of a download when the cluster or the node moves on. */
 import { expect, test } from 'vitest';
+import { certifiedSnapshotOf } from '../../../src/replica/snapshots/checkpoints.ts';
 import { SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
 
 /** One node has been away since entry 34. The others name the snapshot at entry 80. */
@@ -43,4 +44,13 @@ test('K6: a download that the log overtakes just before its end does not set the
   away.parts.goOn();
   await net.settle();
   expect([away.took, away.snapshots.status.snapshots.fetching]).toEqual([[], null]);
+});
+
+test('K4: the download of a required snapshot outlasts the epoch, because it needs no offer', async () => {
+  const { net, away, peer } = await afterAbsence();
+  net.up.add(away.id);
+  away.snapshots.require(certifiedSnapshotOf(peer.cuts.at(-1)!));
+  away.epochs.add(net.chain.proofOf(1, {}));
+  await net.settle();
+  expect(away.took).toEqual([80]);
 });
