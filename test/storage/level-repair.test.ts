@@ -302,6 +302,17 @@ test('opening a copy changes no original, not even a table whose number LevelDB 
   expect([databaseFiles(inLog()), fs.readdirSync(inLog())]).toEqual([before, names]);
 });
 
+test('the copy of a read-only journal is writable, so that its torn end can be cut off', async () => {
+  await live([['a', '1']]);
+  const [journal, copy] = [newest(JOURNAL), join(directory, 'copy/log')];
+  fs.appendFileSync(journal, Buffer.of(1, 2, 3, 4, 99, 0, 1, 2));
+  fs.chmodSync(journal, 0o400);
+  await copyDatabaseFiles(inLog(), copy);
+  // Root could write it anyway.
+  expect(fs.statSync(journal.replace(inLog(), copy)).mode & 0o200).toBe(0o200);
+  expect(await live([], join(directory, 'copy'))).toEqual({ records: { a: '1' }, damage: null });
+});
+
 test('no other process can open the log during a repair', async () => {
   await live([['a', '1']]);
   await writeDamageMarker(inLog(), 'a reason');

@@ -8,6 +8,7 @@
  */
 import { existsSync } from 'node:fs';
 import {
+  chmod,
   copyFile,
   link,
   mkdir,
@@ -156,6 +157,8 @@ export async function copyDatabaseFiles(from: string, to: string): Promise<void>
         await link(file, copy)
           .catch(() => symlink(file, copy))
           .catch(() => copyFile(file, copy));
+      // A torn journal gets truncated, but its original may be read-only. Some file systems have no modes.
+      if (name.endsWith('.log')) await chmod(copy, 0o600).catch(() => undefined);
     }
   }
 }
