@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-directory.ts';
 import { readBackupItems } from '../../src/backup/items.ts';
 import { backupVerifyContextFor } from '../../src/backup/proven-snapshot.ts';
+import { openClusterRecovery } from '../../src/backup/recovery.ts';
 import { ZERO_HASH, type ClusterId } from '../../src/consensus/model/ids.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -17,6 +18,7 @@ import {
 } from '../../src/machine/layout.ts';
 import { signingBytes } from '../../src/consensus/model/signing.ts';
 import { bestNativeEd25519, nativeDigest } from '../../src/platform/native-crypto.ts';
+import { restoreCluster } from '../../src/server/restore/restore-cluster.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { encodeCompactionRecord } from '../../src/wire/record.ts';
 import { openNodeDatabase, type NodeDatabase } from '../../src/storage/databases.ts';
@@ -137,6 +139,29 @@ test('an audit finds a flipped bit, and names its file', async () => {
   expect(answer).toContain('differs from the file that was written. Start');
   for (const source of [node(), backup()]) await flipped(source, 'snapshots', /./u);
   await flipped(backup(), '', /^backup$/u);
+});
+
+test('B4: synced writes that look torn fail an audit, and are a warning in a restore', async () => {
+  await stage.start('old', ['node1']);
+  await stage.do('put', 'written', 'acknowledged');
+  await stage.stop('old', ['node1']);
+  const copy = stage.path('zeroed');
+  cpSync(node(), copy, { recursive: true });
+  const warnings = async (): Promise<readonly string[]> => {
+    await using recovery = await openClusterRecovery([copy], stage.path('scratch'));
+    return recovery.logs.flatMap((log) => log.warnings);
+  };
+  expect(await warnings()).toEqual([]);
+  const name = readdirSync(path.join(copy, 'log')).find((each) => each.endsWith('.log'));
+  const journal = path.join(copy, 'log', name!);
+  writeFileSync(journal, readFileSync(journal).fill(0, 0, 512));
+  expect(await stage.fail(3, 'audit', copy)).toContain('writes were synced');
+  expect(await warnings()).toEqual([expect.stringContaining('has lost its newest writes')]);
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  await restoreCluster([copy], { to: stage.path('shortened'), cluster: stage.path('old') });
+  expect(warn.mock.calls.map(([text]) => text)).toContainEqual(
+    expect.stringContaining('node1: its log has lost'),
+  );
 });
 
 test('an audit finds a damaged state', async () => {

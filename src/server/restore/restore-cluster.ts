@@ -55,6 +55,9 @@ export async function restoreCluster(
     );
   const { warnings } = await checkFormerKeys(source, old);
   for (const warning of warnings) process.emitWarning(warning, { code: 'TANGAROA_FORMER_KEYS' });
+  for (const log of recovery?.logs ?? [])
+    for (const warning of log.warnings)
+      process.emitWarning(`${log.node}: ${warning}`, { code: 'TANGAROA_RESTORED_LOG' });
   const known = clientsKeptByRestore(source, []);
   const nodes = votersKeptByRestore(source);
   const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
