@@ -16,8 +16,9 @@ export function toBytes(bytes: Api.Bytes): Uint8Array {
   return typeof bytes === 'string' ? utf8(bytes) : new Uint8Array(bytes);
 }
 
+/** Does not copy, because the sealer knows the arrays that it has opened (Q4). So encode or copy the result at once. */
 export function toStoredValue(value: Api.Bytes | bigint): Value {
-  return typeof value === 'bigint' ? value : toBytes(value);
+  return typeof value === 'string' ? utf8(value) : value;
 }
 
 export function toTransactionCommand(transaction: Api.Transaction): Machine.TransactionCommand {

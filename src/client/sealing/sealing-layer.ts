@@ -53,6 +53,10 @@ function sealOperation<O extends Machine.KeyValueOperation>(sealer: Sealer, oper
   }
 }
 
+function withOwnValue<T extends { readonly key: Uint8Array; readonly value?: Value }>(part: T): T {
+  return typeof part.value === 'object' ? { ...part, value: new Uint8Array(part.value) } : part;
+}
+
 /**
  * Applies `convert` to the answer of `work`. If `work` failed only for lack of a receipt, converts the answer inside
  * the error and rethrows. If `convert` returns null, the operation had no effect and needs no receipt, so the error is
@@ -141,10 +145,13 @@ export class SealingLayer {
     );
     if (sealedCompare === undefined)
       return mapAnswer(submit(given, options), (answer) => unsealAnswer(sealer, given, answer));
+    // The caller may reuse its arrays while the attempts run.
+    const compares = given.compares.map(withOwnValue);
+    const [ifTrue, ifFalse] = [given.then.map(withOwnValue), given.else.map(withOwnValue)];
     const remaining = this.#deps.deadlines.within(options);
     const attempt = async (): Promise<AnswerByCommandType['transaction'] | null> => {
-      const { succeeded, guards } = await this.#evaluate(sealer, asked.compares, remaining());
-      const then = succeeded ? given.then : given.else;
+      const { succeeded, guards } = await this.#evaluate(sealer, compares, remaining());
+      const then = succeeded ? ifTrue : ifFalse;
       const guarded = { ...given, compares: guards, then, else: [] };
       return mapAnswer(submit(guarded, remaining()), (answer) =>
         answer.succeeded

@@ -1,7 +1,8 @@
 /** Programs get the same answers from the library whether or not values are sealed. */
 import { expect, test } from 'vitest';
+import { utf8 } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
-import { isSealed } from '../../../src/base/sealed-value.ts';
+import { formatSealed, isSealed } from '../../../src/base/sealed-value.ts';
 import type {
   Provenance,
   ReadableGet,
@@ -12,6 +13,7 @@ import type { TangaroaClient } from '../../../src/client/client.ts';
 import type { TangaroaError } from '../../../src/client/errors.ts';
 import { verifyReceipt } from '../../../src/client/receipt-proof.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
+import { encryptValue } from '../../../src/crypto/value-encryption.ts';
 import { fakeEd25519 } from '../../../scripts/lib/fixtures/crypto.ts';
 import { changingSealer, sealerOf, sealingKey, sealingKeys } from '../../support/sealing.ts';
 import { FakeCluster, clusterWithSession } from '../fake-cluster.ts';
@@ -278,4 +280,35 @@ test('Q4: a value that a scan could not open is not put back', async () => {
     refusal,
   );
   expect((await clock.until(owner.get('a1'))).text()).toBe('secret');
+});
+
+test('Q4: an opened value can be put back, even if it looks sealed', async () => {
+  const { cluster, clock } = await clusterWithSession(new FakeCluster());
+  const [name, nonce] = [utf8('a1'), new Uint8Array(24)];
+  const plain = sealerOf(sealingKeys('a', 'two')).seal(name, utf8('archived'));
+  const { id: keyId, secret } = sealingKey('one');
+  const box = encryptValue(plain, { secret, nonce, name });
+  await clock.until(cluster.client().put(name, formatSealed({ keyId, nonce, box })));
+  const job = cluster.client({ sealer });
+  const { key, value } = (await clock.until(job.scanPage({ prefix: name }))).items[0]!;
+  await clock.until(job.put(key, value));
+  await clock.until(job.transaction({ then: [{ type: 'put', key, value }] }));
+  expect((await clock.until(job.get(key))).value).toEqual(plain);
+});
+
+test('a program may reuse the array of a value as soon as its call returns', async () => {
+  const { cluster, clock } = await clusterWithSession(new FakeCluster());
+  const client = cluster.client({ sealer });
+  await clock.until(client.put('a1', 'x'));
+  const value = utf8('x');
+  const puts = (...keys: string[]) => keys.map((key) => ({ type: 'put', key, value }) as const);
+  const calls = [
+    client.put('b1', value),
+    client.transaction({ then: puts('b2') }),
+    client.transaction({ if: [{ key: 'a1', value }], then: puts('a2', 'b3') }),
+  ];
+  value.fill(0);
+  await clock.until(Promise.all(calls));
+  for (const key of ['a2', 'b1', 'b2', 'b3'])
+    expect((await clock.until(client.get(key))).text()).toBe('x');
 });
