@@ -256,6 +256,15 @@ test('an audit names a damaged promise, and what the operator must do', async ()
   expect(err).toMatch(/"unreadable".*changed: the term record .* only with a new key/u);
 });
 
+test('B4: a restore from a truncated log begins with its snapshot', async () => {
+  const copy = stage.path('source');
+  cpSync(node(), copy, { recursive: true });
+  await stage.do('restore', copy, '--to', stage.path('new'), ...(await freeAddressFlags(1)));
+  await stage.start('new', ['node1']);
+  expect(await stage.do('get', 'visits', '--cluster', stage.path('new'))).toBe('1\n');
+  await stage.stop('new', ['node1']);
+});
+
 test('sources of two clusters are not combined', async () => {
   const own = await openBackup(backup());
   const other = { ...own, genesis: { ...own.genesis, clusterId: 'c1'.repeat(32) as ClusterId } };

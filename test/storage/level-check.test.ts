@@ -6,7 +6,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkDatabase } from '../../src/storage/leveldb/check.ts';
 import { LevelDbDecoder } from '../../src/storage/leveldb/encoding.ts';
-import { readJournal } from '../../src/storage/leveldb/journal.ts';
+import { readJournal, recordsOfWrite } from '../../src/storage/leveldb/journal.ts';
 import { FRAGMENT_TYPE, journalFragment } from '../support/awkward-values.ts';
 
 let directory: string;
@@ -63,7 +63,8 @@ test('D6: a lost journal is damage, unless journals are discarded anyway', async
   expect(await damage(false)).toBeNull();
 });
 
-test('a number must be complete, and not padded with zeros', () => {
+test('a field must be complete, and a number not padded with zeros', () => {
+  expect(() => new LevelDbDecoder(Buffer.of(2, 0)).string()).toThrow('truncated');
   expect(() => new LevelDbDecoder(Buffer.of(1)).uint(2)).toThrow('truncated');
   expect(() => new LevelDbDecoder(Buffer.of(129, 0)).varint()).toThrow('padded');
 });
@@ -79,4 +80,31 @@ test('D6: a torn manifest whose journal is gone has lost an edit', async () => {
 test('D6: a journal that the manifest has dropped is not read', async () => {
   writeFileSync(join(directory, '000001.log'), withoutSecondWrite(readFileSync(fileLike('.log'))));
   expect(await damage()).toBeNull();
+});
+
+test('D6: a gap in a journal that will be discarded is no damage', async () => {
+  writeFileSync(fileLike('.log'), withoutSecondWrite(readFileSync(fileLike('.log'))));
+  expect(await damage(false)).toBeNull();
+});
+
+/** The sequence number, and a count of one record. */
+const BATCH_HEADER = Buffer.alloc(12).fill(1, 8, 9);
+
+test.each([
+  { record: 'a deletion', bytes: [0, 1, 0x61], writes: 2 },
+  { record: 'of an unknown type', bytes: [2, 1, 0x61], writes: 0 },
+  { record: 'zeros', bytes: [0, 0], writes: 0 },
+])(
+  'D6: after a damaged length, $writes writes are found if the record is $record',
+  ({ bytes, writes }) => {
+    const write = withWrite(Buffer.concat([BATCH_HEADER, Buffer.from(bytes)]));
+    const file = write(write(Buffer.alloc(0)));
+    file.writeUInt16LE(1_000, 4);
+    expect(readJournal(file).writes).toHaveLength(writes);
+  },
+);
+
+test('D6: what follows zeros in a damaged write is not taken as records', () => {
+  const bytes = Buffer.concat([BATCH_HEADER, Buffer.of(0, 1, 0x61, 0, 0, 0, 1, 0x62)]);
+  expect(recordsOfWrite({ bytes, isIntact: false }).map(({ key }) => String(key))).toEqual(['a']);
 });

@@ -104,3 +104,15 @@ test('K7: a waiting truncation is dropped if the node has replaced its snapshot'
   await net.settle();
   expect(net.nodes.map(({ named }) => named)).toEqual([32, 48, 48, 48]);
 });
+
+test('K4: a slow log gets one truncation at a time', async () => {
+  const net = new SnapshotTestNetwork();
+  const [node, peer] = net.nodes as FourNodes;
+  let end = (): void => undefined;
+  node.slowLog = new Promise((resolve) => (end = resolve));
+  await net.run(1, 20);
+  expect([node.cuts.length, peer.cuts.length]).toEqual([0, 1]);
+  end();
+  await net.settle();
+  expect(node.cuts).toHaveLength(1);
+});

@@ -107,3 +107,12 @@ test('K6: a node makes no offer whose epoch it could not prove', async () => {
   node.cuts.push({ ...node.cuts.at(-1)!, commit: { ...offer.commit, certificate: null } });
   expect(offers()).toBe(false);
 });
+
+test('K2: a voter cannot withdraw its Checkpoint by signing another snapshot', async () => {
+  const { node, peer, offer, answersTo } = await setUp();
+  const signed = cluster
+    .signer(peer.id)
+    .sign({ ...offer.checkpoints[0]!.statement, snapshot: ZERO_HASH });
+  await answersTo({ kind: 'checkpoint', signed });
+  expect(node.snapshots.status.diverged).toEqual([]);
+});
