@@ -67,6 +67,6 @@ describe('a progress seed fails', () => {
       /^timely changes: .* more than 2400 ms/u,
     ],
   ])('if %s', async ([, harm, broken]) => {
-    await expect(run(harm)).rejects.toMatchObject({ broken: expect.stringMatching(broken) });
+    await expect(run(harm)).rejects.toThrow(broken);
   });
 });
