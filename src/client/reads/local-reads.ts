@@ -104,7 +104,8 @@ export class NodeQuerySender {
 
   /** Whether a caller waits. The client's internal queries do not count. */
   get isBusy(): boolean {
-    return [...this.#pending].some(({ isOwn }) => !isOwn);
+    for (const { isOwn } of this.#pending) if (!isOwn) return true;
+    return false;
   }
 
   /**
@@ -145,6 +146,7 @@ export class NodeQuerySender {
           leave: (why) => this.#leave(read, why),
         }),
       };
+      if (!isOwn && !this.isBusy) this.#repeats.onFirstRead(this.#deps.clock.monotonicMs());
       this.#pending.add(read);
       round?.waiting.add(read);
       this.#send(read);

@@ -37,6 +37,7 @@ import {
   type ClientFacts,
   type ReadFacts,
 } from './read-policy.ts';
+import { LATENCY_VALID_MS } from './repeat-policy.ts';
 
 /** Up to `eager` rounds begin at once. Further ones are at least `paceMs` apart, so that polls share them. */
 const IN_FLIGHT = { eager: 4, max: 16, paceMs: 25 } as const;
@@ -94,6 +95,7 @@ export class QuorumPoller {
   #batchSize = POLLS_PER_ROUND_MAX;
   /** How long the last round was in flight. */
   #previousMs = 0;
+  #previousEndMs = -Infinity;
   #failedRounds = 0;
   #backoffUntilMs = -Infinity;
   /** Reads with short timeouts back off separately, because their failures say nothing about other reads. */
@@ -268,6 +270,8 @@ export class QuorumPoller {
       ? new PollAnswerCollector(identity.configuration.voters)
       : new ReadIndexAnswerCollector(leader.current, links);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
+    // A queue may have drained meanwhile. Plain Raft needs the time for the distance, which stays.
+    if (verifies && facts.nowMs > this.#previousEndMs + LATENCY_VALID_MS) this.#previousMs = 0;
     const [previousMs, quorumMs] = [this.#previousMs, leader.quorumRoundTripMs];
     this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, quorumMs, onCounted, log });
   }
@@ -422,7 +426,8 @@ export class QuorumPoller {
     const { batch } = pollRound;
     if (batch === null) return;
     pollRound.batch = null;
-    this.#previousMs = this.#deps.clock.monotonicMs() - batch.sentMs;
+    this.#previousEndMs = this.#deps.clock.monotonicMs();
+    this.#previousMs = this.#previousEndMs - batch.sentMs;
     const results = pollRound.typicalResults;
     if (results.length > 0) this.#window.onAnswer(batch, results);
     else this.#window.cancel(batch);

@@ -8,7 +8,7 @@ import { minOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 
 /** After this time without an answer, a queue may have drained. */
-const LATENCY_VALID_MS = 10_000;
+export const LATENCY_VALID_MS = 10_000;
 /** The time between two repeats while nothing is answered. */
 const SILENCE_BACKOFF = { minMs: 800, maxMs: 10_000 } as const;
 
@@ -17,17 +17,29 @@ export class ReadRepeatPolicy {
   #samples: readonly { readonly node: NodeId; readonly tookMs: number }[] = [];
   /** Their least latency. One of them is honest, so nodes that answer late on purpose cannot raise it. */
   #latency = { ms: 0, untilMs: -Infinity };
+  /** The latency at the last call of `onFirstRead`, and the time of that call. */
+  #previousMs = 0;
+  #firstReadMs = -Infinity;
   /** When the newest answered read was sent. */
   #answeredSentMs = -Infinity;
   #silence = { repeats: 0, untilMs: -Infinity };
 
   onAnswer(node: NodeId, sentMs: number, nowMs: number, faults: number): void {
+    if (sentMs < this.#firstReadMs) return;
     const others = this.#samples.filter((sample) => sample.node !== node).slice(0, faults);
     this.#samples = [{ node, tookMs: nowMs - sentMs }, ...others];
     const ms = others.length < faults ? 0 : minOf(this.#samples.map(({ tookMs }) => tookMs));
     this.#latency = { ms, untilMs: nowMs + LATENCY_VALID_MS };
     this.#answeredSentMs = Math.max(this.#answeredSentMs, sentMs);
     this.endBackoff();
+  }
+
+  /** Called when a read begins while no other waits. One pause may have delayed all earlier ones, but it does not last. */
+  onFirstRead(nowMs: number): void {
+    this.#firstReadMs = nowMs;
+    const { ms } = this.#latency;
+    this.#latency.ms = Math.min(ms, this.#previousMs);
+    this.#previousMs = ms;
   }
 
   endBackoff(): void {

@@ -49,3 +49,23 @@ test.each([1, 2, 3, 4])('C5: a burst of local reads gets past the silent n%i', a
   const reads = Array.from({ length: 40 }, () => client.get('a', options));
   expect(await cluster.until(Promise.all(reads))).toHaveLength(40);
 });
+
+test.each([
+  ['local', 0, 700],
+  ['linearizable', 11_000, 4_500],
+] as const)(
+  'C5: one pause does not delay the repeat of a later %s read',
+  async (consistency, idleMs, boundMs) => {
+    const { cluster, client, clock } = await clusterWithSession();
+    const read = () => client.get('a', { consistency });
+    cluster.plan = () => [1_500];
+    await cluster.until(Promise.all([read(), read(), read(), read()]));
+    cluster.plan = () => [1];
+    await clock.advance(idleMs);
+    cluster.plan = () => [];
+    const lost = read();
+    await clock.advance(10);
+    cluster.plan = () => [1];
+    expect((await cluster.until(lost, boundMs)).text()).toBe('1');
+  },
+);
