@@ -23,8 +23,6 @@ import { fetchStatus } from '../status.ts';
  */
 const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
-/** Status queries wait behind the copies of requests. If they expired there, these copies would never end. */
-const SEARCH_TIMEOUT_MS = 15_000;
 /** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
@@ -157,17 +155,16 @@ export class LeaderTracker {
 
   #askAll(nowMs: number): void {
     this.#askedMs = nowMs;
-    for (const { id, isUp } of this.#deps.links.all)
-      if (isUp) void this.poll(id, SEARCH_TIMEOUT_MS);
+    for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
   }
 
   /** Fetches a node's status report. A failure is ignored, because the link itself detects a silent node. */
-  async poll(node: NodeId, timeoutMs?: number): Promise<void> {
+  async poll(node: NodeId): Promise<void> {
     if (this.#polled.has(node)) return;
     this.#polled.add(node);
     try {
       const askedMs = this.#deps.clock.monotonicMs();
-      const status = await fetchStatus(this.#reads, node, { timeoutMs }, { isOwn: true });
+      const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
       this.onRoundTrip(node, this.#deps.clock.monotonicMs() - askedMs);
       const report = parseStatusReport(status.report);
       this.#session.onReport(node, report);

@@ -19,8 +19,6 @@ const BROADCAST_TIME_FACTOR = 4;
 const BROADCAST_BYTES_MAX = 32_768;
 /** C10: each client chooses `f` of the `3f` followers, so a follower answers about one request in three. */
 const REQUESTS_PER_FOLLOWER_REPLY = 3;
-/** How long the client remembers a request that the leader may have ignored. */
-const IGNORED_MS = 30_000;
 /** The weight of the newest sample in a moving average. */
 const WEIGHT = 1 / 4;
 
@@ -28,18 +26,12 @@ export interface BroadcastPolicyDeps {
   readonly parameters: () => ProtocolParameters;
   /** The time within which a quorum has answered a query; Infinity if it is unknown. */
   readonly quorumRoundTripMs: () => number;
-  /** The latency that the client's own path explains at present; 0 if it is unknown. */
-  readonly pathMs: () => number;
   readonly random: Random;
 }
 
 export class RequestBroadcastPolicy {
   readonly #deps: BroadcastPolicyDeps;
   #untilMs = -Infinity;
-  /** The latency of the answer that has set `#untilMs`. */
-  #slowMs = 0;
-  /** The last request to the leader alone, if it has timed out. */
-  #ignored = { tookMs: 0, untilMs: -Infinity };
   #fastestMs = Infinity;
   /** The average latencies of requests that were sent to the leader alone, and of requests that were broadcast. */
   #unicastMs: number | null = null;
@@ -52,21 +44,14 @@ export class RequestBroadcastPolicy {
   }
 
   shouldBroadcast(bytes: number, isBroadcastPending: boolean, nowMs: number): boolean {
-    if (this.#isPathToBlame(this.#slowMs, nowMs)) this.#untilMs = -Infinity;
     if (nowMs >= this.#untilMs || bytes > BROADCAST_BYTES_MAX) return false;
     // If requests to the leader alone are much slower than broadcast ones, all are broadcast: the leader may be
     // delaying the requests that other voters cannot time.
     if ((this.#unicastMs ?? 0) > this.#limitMs(this.#broadcastMs ?? Infinity)) return true;
-    if (this.#ignoredMs(nowMs) > 2 * (this.#broadcastMs ?? Infinity)) return true;
     return (
       !isBroadcastPending &&
       (this.#entryRequests === 1 || this.#deps.random.below(this.#entryRequests) === 0)
     );
-  }
-
-  /** Broadcast requests hide that the leader ignores this client. So the path must explain the last other one, too. */
-  onUnicastAnswer(hasTimedOut: boolean, tookMs: number, nowMs: number): void {
-    this.#ignored = { tookMs, untilMs: hasTimedOut ? nowMs + IGNORED_MS : -Infinity };
   }
 
   answered(wasBroadcast: boolean, tookMs: number, tally: ReplyTally, nowMs: number): void {
@@ -76,24 +61,11 @@ export class RequestBroadcastPolicy {
     // The round-trip time of status queries is too high if the nodes were busy, so it is capped by the latency of the
     // fastest write.
     const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#fastestMs);
-    if (tookMs > this.#limitMs(roundTripMs) && !this.#isPathToBlame(tookMs, nowMs)) {
+    if (tookMs > this.#limitMs(roundTripMs)) {
       const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
-      const untilMs = nowMs + BROADCAST_TIME_FACTOR * slowMs;
-      if (untilMs > this.#untilMs) [this.#untilMs, this.#slowMs] = [untilMs, tookMs];
+      this.#untilMs = Math.max(this.#untilMs, nowMs + BROADCAST_TIME_FACTOR * slowMs);
     }
     if (nowMs < this.#untilMs) this.#entryRequests = requestsInEntry(tally);
-  }
-
-  /** Whether a queue on the client's own path explains a latency. Copies would only lengthen that queue. */
-  #isPathToBlame(tookMs: number, nowMs: number): boolean {
-    return (
-      Math.max(tookMs, this.#ignoredMs(nowMs)) <=
-      tickIntervalMs(this.#deps.parameters()) + this.#deps.pathMs()
-    );
-  }
-
-  #ignoredMs(nowMs: number): number {
-    return nowMs < this.#ignored.untilMs ? this.#ignored.tookMs : 0;
   }
 
   #limitMs(usualMs: number): number {

@@ -8,7 +8,7 @@ import type { OpenQuery } from '../reads/open-queries.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 
 /** A copy of a smaller request costs little more than the probe and its answer. */
-const LARGE_BYTES = 2_048;
+const LARGE_BYTES = 8_192;
 /** A node that answers no probe gets its next copy after this time. It never delays the copies of other nodes. */
 const TRANSIT_MS_MAX = 30_000;
 

@@ -11,7 +11,6 @@ import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import { RequestCopies } from './copies.ts';
-import { PathProbe } from './path-probe.ts';
 import type { QueuedCommand } from './queue.ts';
 import { RoundTripEstimator } from './round-trip.ts';
 import type { RequestSequenceNumbers } from './session.ts';
@@ -31,8 +30,6 @@ export interface InFlightRequest extends SignedRequest {
   /** C11: whether the request was broadcast to all voters from the start. */
   readonly isShown: boolean;
   isRepeated: boolean;
-  hasTimedOut: boolean;
-  lastSentMs: number;
   timeoutMs: number;
   resendAtMs: number;
   repliedAtMs: number;
@@ -49,7 +46,6 @@ export class InFlightRequests {
   readonly #leader: LeaderTracker;
   readonly #window: AdmissionWindow;
   readonly #roundTrip = new RoundTripEstimator();
-  readonly #path: PathProbe;
   readonly #broadcasts: RequestBroadcastPolicy;
   /** The requests in flight, in the order of their sequence numbers. */
   readonly requests: Set<InFlightRequest> = new Set();
@@ -61,11 +57,9 @@ export class InFlightRequests {
     this.#window = window;
     this.#deps = deps;
     this.#leader = leader;
-    this.#path = new PathProbe(deps);
     this.#broadcasts = new RequestBroadcastPolicy({
       parameters: () => deps.identity.configuration.parameters,
       quorumRoundTripMs: () => leader.quorumRoundTripMs,
-      pathMs: () => this.#path.explainedMs,
       random: deps.random,
     });
   }
@@ -148,8 +142,6 @@ export class InFlightRequests {
       firstSentMs: nowMs,
       isShown: isBroadcast,
       isRepeated: false,
-      hasTimedOut: false,
-      lastSentMs: nowMs,
       timeoutMs: timeoutMs,
       resendAtMs: nowMs + timeoutMs,
       repliedAtMs: nowMs,
@@ -168,8 +160,6 @@ export class InFlightRequests {
     const { voters } = identity.configuration;
     for (const link of links.all)
       if (link !== leader && voters.includes(link.id)) copies.sendTo(link);
-    // Behind the copies, the probe also measures what they cost.
-    this.#path.send(leader);
     return true;
   }
 
@@ -186,13 +176,8 @@ export class InFlightRequests {
     const tookMs = this.#answeredMs - request.firstSentMs;
     // C5: status queries are rare, so a voter that was busy during one would count as distant.
     for (const voter of request.tally.keys()) this.#leader.onRoundTrip(voter, tookMs);
-    if (!request.isShown)
-      this.#broadcasts.onUnicastAnswer(request.hasTimedOut, tookMs, this.#answeredMs);
     this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
-    this.#path.onRequestAnswered(tookMs);
-    // A sample counts at most as the timeout, so that one pause of the path does not delay the next failover.
-    if (!request.isRepeated)
-      this.#roundTrip.addSample(Math.min(tookMs, request.timeoutMs), request.sentTo?.id ?? null);
+    if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
   }
 
   /** Called when the last caller of a request has left. */
@@ -223,7 +208,6 @@ export class InFlightRequests {
   }
 
   linkUp(link: ClientLink): void {
-    this.#path.linkUp(link);
     this.#window.forgetAbandoned();
     for (const { sentTo, copies } of this.requests) if (sentTo === null) copies.sendTo(link);
   }
@@ -268,7 +252,6 @@ export class InFlightRequests {
     return [...this.requests].some(
       (request) =>
         nowMs >= request.resendAtMs &&
-        !this.#mayBeQueued(request, nowMs) &&
         !this.isOvertaken(request) &&
         nowMs - request.repliedAtMs >= request.timeoutMs / 2 &&
         [...request.tally.values()].some(({ reply }) => !isFinal(reply)),
@@ -277,28 +260,15 @@ export class InFlightRequests {
 
   tick(nowMs: number): void {
     this.#window.tick(nowMs);
-    this.#path.tick(nowMs);
-    for (const request of this.requests) {
-      if (nowMs < request.resendAtMs) continue;
-      if (this.#mayBeQueued(request, nowMs)) this.#path.send(request.sentTo);
-      else if (isFastRetransmit(request)) this.#resend(request);
-      else this.#onTimeout(request);
-    }
-  }
-
-  /** C4: whether a request whose timer has ended, or its answer, may still wait on the client's own path. */
-  #mayBeQueued(request: InFlightRequest, nowMs: number): boolean {
-    const { lastSentMs } = request;
-    if (nowMs - lastSentMs < this.#path.explainedMs) return true;
-    return !isFastRetransmit(request) && !this.#path.hasPassedSince(lastSentMs);
-  }
-
-  #onTimeout(request: InFlightRequest): void {
-    if (request.isRepeated) this.#leader.distrust();
-    else if (!this.isOvertaken(request)) this.#leader.onTimeout();
-    this.#roundTrip.onTimeout(request.timeoutMs);
-    request.hasTimedOut = true;
-    this.#resend(request);
+    for (const request of this.requests)
+      if (nowMs >= request.resendAtMs) {
+        if (!isFastRetransmit(request)) {
+          if (request.isRepeated) this.#leader.distrust();
+          else if (!this.isOvertaken(request)) this.#leader.onTimeout();
+          this.#roundTrip.onTimeout(request.timeoutMs);
+        }
+        this.#resend(request);
+      }
   }
 
   sendAgain(): void {
@@ -317,8 +287,7 @@ export class InFlightRequests {
     request.isRepeated = true;
     request.sentTo = null;
     request.timeoutMs = this.#roundTrip.timeoutMs(random, this.#window.backlogMs(request.batch));
-    request.lastSentMs = clock.monotonicMs();
-    request.resendAtMs = request.lastSentMs + request.timeoutMs;
+    request.resendAtMs = clock.monotonicMs() + request.timeoutMs;
     for (const link of links.all) {
       const reply = request.tally.get(link.id)?.reply;
       // C3: a reply of an earlier epoch does not count in this one.

@@ -10,12 +10,10 @@ function after(
   tookMs: number,
   roundTripMs = 2,
   counts: readonly number[] = [],
-  pathMs = (): number => 0,
 ): RequestBroadcastPolicy {
   const policy = new RequestBroadcastPolicy({
     parameters: () => DEFAULT_PARAMETERS,
     quorumRoundTripMs: () => roundTripMs,
-    pathMs,
     random: new Random(1),
   });
   const replies = counts.map(
@@ -59,20 +57,4 @@ test('C11: if broadcast requests are much quicker, the client broadcasts all req
   const policy = after(100, 2, [10]);
   policy.answered(true, 7, new Map(), 0);
   expect(policy.shouldBroadcast(100, true, 0)).toBe(true);
-});
-
-test('C11: a probe that explains the slow answer ends the broadcasts', () => {
-  let pathMs = 70;
-  const policy = after(100, 2, [], () => pathMs);
-  expect(policy.shouldBroadcast(100, false, 0)).toBe(true);
-  pathMs = 80;
-  expect(policy.shouldBroadcast(100, false, 0)).toBe(false);
-});
-
-test('C11: a slow path does not excuse a leader that has ignored a request, for 30 s', () => {
-  const policy = after(1_400, 2, [], () => 1_000);
-  policy.onUnicastAnswer(true, 1_400, 0);
-  policy.answered(true, 500, new Map(), 29_000);
-  expect(policy.shouldBroadcast(100, true, 29_000)).toBe(true);
-  expect(policy.shouldBroadcast(100, false, 30_000)).toBe(false);
 });
