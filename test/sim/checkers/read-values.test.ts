@@ -96,3 +96,13 @@ test('a local read is neither one entry too old, nor one too new', () => {
   for (const found of [null, cell(1n), cell(3n)])
     expect(() => checker.readLocally('n1', utf8('a'), 2, found)).toThrow('but it was 2 of');
 });
+
+test("X3: a local read may hide a value only once it has expired by that node's clock", () => {
+  const { checker } = setUp();
+  const hides = () => checker.readLocally('n1', utf8('a'), 1, null);
+  checker.queriedAt('n1', EXPIRES_AT_MS - 1);
+  checker.queriedAt('n2', EXPIRES_AT_MS);
+  expect(hides).toThrow('but it was 1 of');
+  checker.queriedAt('n1', EXPIRES_AT_MS);
+  expect(hides).not.toThrow();
+});

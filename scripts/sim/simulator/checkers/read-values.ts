@@ -38,6 +38,8 @@ export class ReadValueChecker {
    * index.
    */
   readonly #waiting = new Map<number, (() => void)[]>();
+  /** The latest time by which each node has answered a query. */
+  readonly #queriedAtMs = new Map<string, number>();
   #highest = 0;
   #acknowledged = 0;
   #checked = 0;
@@ -100,7 +102,7 @@ export class ReadValueChecker {
             : [];
         const right = new Set(
           [...within, endOf(index), ...later.map((each) => endOf(each.index))].map((position) =>
-            histories.map((versions) => textAt(versions, position)).join(' and '),
+            histories.map((versions) => textOfCell(cellAt(versions, position))).join(' and '),
           ),
         );
         if (!right.has(shown))
@@ -109,7 +111,11 @@ export class ReadValueChecker {
     };
   }
 
-  /** An honest node's local read shows exactly the state at its applied index. */
+  queriedAt(node: string, wallMs: number): void {
+    this.#queriedAtMs.set(node, Math.max(wallMs, this.#queriedAtMs.get(node) ?? 0));
+  }
+
+  /** An honest node's local read shows the state at its applied index, except what has expired by its clock (X3). */
   readLocally(
     node: string,
     key: Uint8Array,
@@ -117,7 +123,10 @@ export class ReadValueChecker {
     found: KeyValueModelItem | null,
   ): void {
     this.#when(applied, () => {
-      const [shown, right] = [textOfCell(found), textAt(this.#versionsOf(key), endOf(applied))];
+      const cell = cellAt(this.#versionsOf(key), endOf(applied));
+      const hasExpired = (cell?.expiresAtMs ?? Infinity) <= (this.#queriedAtMs.get(node) ?? 0);
+      if (found === null && hasExpired) return;
+      const [shown, right] = [textOfCell(found), textOfCell(cell)];
       if (shown !== right)
         throw new InvariantViolation(
           'local reads',
@@ -159,11 +168,14 @@ function endOf(index: number): Position {
   return { index, writes: Infinity };
 }
 
-function textAt(versions: readonly Version[], { index, writes }: Position): string {
+function cellAt(
+  versions: readonly Version[],
+  { index, writes }: Position,
+): KeyValueModelItem | null {
   const version = versions.findLast(
     (each) => each.index < index || (each.index === index && each.writes <= writes),
   );
-  return textOfCell(version?.cell ?? null);
+  return version?.cell ?? null;
 }
 
 function textOfCell(cell: KeyValueModelItem | null): string {

@@ -122,7 +122,11 @@ export class SimProcess {
       database: state,
       digest: context.digest,
       machine: plan.calm === undefined ? service : withReadTime(service, this.#deps, this.pause),
-      wallMs: () => clock.now().wallMs,
+      wallMs: () => {
+        const { wallMs } = clock.now();
+        checkers.requests.shown.queriedAt(self, wallMs);
+        return wallMs;
+      },
       onWrite: (key) => layout.written(key),
       queryLimit: undefined,
     });
