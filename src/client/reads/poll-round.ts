@@ -4,7 +4,7 @@
  */
 import { reportBug, type BugLogger } from '../../base/bug.ts';
 import { backoffMs } from '../../base/backoff.ts';
-import { maxOf } from '../../base/collections.ts';
+import { maxOf, minOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
 import { readErrorCode } from '../../machine/error-result.ts';
@@ -173,6 +173,18 @@ export class QuorumPollRound implements RoundFacts {
   /** Whether an honest voter has certainly responded. */
   get hasResponses(): boolean {
     return this.#responded.size > this.options.answers.faults;
+  }
+
+  /**
+   * C5: prolongs a round that ends in silence until the log needs the remaining time. Returns whether it did, and so must
+   * be sent again. Behind a queue, that costs less than a request with its copies (C4).
+   */
+  prolongSilence(nowMs: number): boolean {
+    if (nowMs < this.endMs || this.open.size === 0) return false;
+    if (this.isLongPoll || this.isReadIndex || this.hasResponses) return false;
+    const fallbackMs = minOf([...this.open].map((poll) => poll.fallbackMs));
+    this.endMs = Math.min(fallbackMs, this.#sentMs + SILENCE_MS_MAX);
+    return nowMs < this.endMs;
   }
 
   /** C5: keeps the polls out of the log, which would send the same large answers over the same slow links again. */

@@ -437,6 +437,8 @@ export class QuorumPoller {
     this.#window.tick(nowMs);
     for (const pollRound of [...this.#rounds]) {
       if (this.#isInTransfer(pollRound)) pollRound.awaitTransfers(nowMs);
+      if (pollRound.prolongSilence(nowMs))
+        for (const link of this.#deps.links.all) this.#sendTo(link, pollRound);
       this.#advance(pollRound);
     }
     this.#flushSoon();
