@@ -105,7 +105,8 @@ export class LeaderTracker {
     // A leader that delays two requests in a row may be censoring this client.
     if (this.#delays > 1) return this.distrust();
     const led = this.#presumedLeader();
-    if (led === null) return;
+    // No tick may find this client busy, if its requests are quick. They would then go to all nodes permanently.
+    if (led === null) return this.tick(this.#deps.clock.monotonicMs(), true);
     this.#isConfirmed = term !== undefined && term <= led.term;
     if (this.#isConfirmed) this.#askedMs = this.#deps.clock.monotonicMs();
     else if (wasLate || term !== undefined) this.#forget();
