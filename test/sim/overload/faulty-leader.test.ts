@@ -1,4 +1,4 @@
-/** C4, C11: a client holds copies back while its path has a queue. A faulty leader must gain nothing from that. */
+/** C4, C11: a client gets past a faulty leader even on a slow path, which a rule against overload could take for a queue. */
 import { describe, expect, test } from 'vitest';
 import type { FrameDelay, FrameHop } from '../timed-cluster.ts';
 import { LoadedCluster, put } from './open-loop.ts';
@@ -56,7 +56,7 @@ async function putUnder(
   return { medianMs: latenciesMs[ended.length >> 1], longestMs: latenciesMs.at(-1) };
 }
 
-test('C11: a busy client that the leader ignores keeps up', async () => {
+test('C11: a busy client that the leader ignores keeps up', { tags: 'long' }, async () => {
   const load = { valueBytes: 3_000, perSecond: 50, ms: 5_000 };
   const { medianMs } = await putUnder(await start(25, 3_000), ignoresClient, load);
   expect(medianMs).toBeLessThan(1_000);
@@ -84,3 +84,28 @@ describe('after the round trip has risen', () => {
     expect(cluster.timed.elections).toBeGreaterThan(0);
   });
 });
+
+test('C11: a pause of the path does not hide a slow leader', async () => {
+  const cluster = await start(0, 200);
+  const { timed } = cluster;
+  cluster.pause(600);
+  await cluster.failuresOf(put(200), 1);
+  const { leader, nowMs } = timed;
+  addDelay(cluster, (hop) => delaysPuts(230)(hop, leader!));
+  const write = async (): Promise<void> => {
+    while (timed.elections === 0) await cluster.begin(put(200), 30_000);
+  };
+  await cluster.until(write());
+  expect(timed.nowMs - nowMs).toBeLessThan(3_000);
+});
+
+test.each([
+  ['is silent', isSilent, 2_400],
+  ['censors', delaysPuts(LOST_MS), 3_200],
+])(
+  'C4: a distant client turns to the other voters in time if the leader %s',
+  async (_, fault, boundMs) => {
+    const load = { perSecond: 1, ms: 1_100 };
+    expect((await putUnder(await start(300), fault, load)).longestMs).toBeLessThan(boundMs);
+  },
+);

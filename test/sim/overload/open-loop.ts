@@ -36,7 +36,7 @@ export interface EndedCall {
 export interface PeakReport {
   /** The successful calls a second of a closed loop. */
   readonly capacity: number;
-  /** The successful calls of the peak's last two thirds, as a share of the capacity. */
+  /** The successful calls of the peak's last two thirds, as a share of the stated capacity. */
   readonly share: number;
   /** The frames and bytes on the clients' link for each of these calls, as a multiple of those in a closed loop. */
   readonly frames: number;
@@ -169,23 +169,26 @@ export class LoadedCluster {
     await this.timed.run(ms);
   }
 
-  /** Measures the capacity in a closed loop, offers twice as much for `peakMs`, and then 40 %. */
-  async peak(call: Call, inFlight: number, peakMs = 12_000): Promise<PeakReport> {
+  /** Measures a closed loop, offers twice `perSecond` for `peakMs`, and then 40 %. So all builds get equal rates. */
+  async peak(
+    call: Call,
+    inFlight: number,
+    perSecond: number,
+    peakMs = 12_000,
+  ): Promise<PeakReport> {
     const capacity = await this.closedLoop(call, inFlight);
     this.ended.length = 0;
-    await this.offer(call, 0.4 * capacity.perSecond, 1_000);
-    await this.offer(call, 2 * capacity.perSecond, peakMs / 3);
-    const during = await this.#measure(() =>
-      this.offer(call, 2 * capacity.perSecond, (2 * peakMs) / 3),
-    );
+    await this.offer(call, 0.4 * perSecond, 1_000);
+    await this.offer(call, 2 * perSecond, peakMs / 3);
+    const during = await this.#measure(() => this.offer(call, 2 * perSecond, (2 * peakMs) / 3));
     const calmMs = this.timed.nowMs;
-    await this.offer(call, 0.4 * capacity.perSecond, TIMEOUT_MS + 3_000);
+    await this.offer(call, 0.4 * perSecond, TIMEOUT_MS + 3_000);
     await this.timed.run(TIMEOUT_MS + 1_000);
     const failed = this.ended.filter(({ error }) => error !== null);
     const unknown = failed.filter(({ error }) => error?.outcome === 'unknown');
     return {
       capacity: capacity.perSecond,
-      share: during.perSecond / capacity.perSecond,
+      share: during.perSecond / perSecond,
       frames: during.frames / capacity.frames,
       bytes: during.bytes / capacity.bytes,
       recoveryMs: failed.reduce((ms, { beganMs }) => Math.max(ms, beganMs - calmMs), 0),
