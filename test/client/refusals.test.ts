@@ -128,3 +128,21 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
     });
   });
 });
+
+test('L1: a node that alternates its Rejects does not keep those of a quorum in doubt', async () => {
+  const cluster = new FakeCluster();
+  for (const node of cluster.nodes) node.clusterId = '33'.repeat(32) as never;
+  const liar = cluster.node(1);
+  Object.defineProperty(liar, 'turnsAway', {
+    get: () => ({
+      kind: 'reject',
+      code: liar.dials % 2 === 0 ? 'cluster' : 'unknown-id',
+      reason: 'x',
+      versions: { min: 1, max: 1 },
+    }),
+  });
+  await expect(cluster.until(cluster.client().get('a'))).rejects.toMatchObject({
+    code: 'wrong-cluster',
+    retryable: false,
+  });
+});

@@ -84,8 +84,8 @@ export class ClientLink {
   #ended = 0;
   /** Why the last connection ended; null while the link is up. */
   #fault: LinkFault | null = null;
-  /** The consecutive connections that have ended with the code of `#fault`. */
-  #sameFaults = { count: 0, sinceMs: 0 };
+  /** The consecutive connections that have ended with any of `FINAL_REJECT_CODES`. */
+  #rejects = { count: 0, sinceMs: 0 };
   /** When the oldest query was sent that no frame has followed. */
   #askedMs: number | null = null;
   readonly #liveness = new LivenessMonitor();
@@ -114,11 +114,12 @@ export class ClientLink {
 
   /** L1: whether the last connection ended with a Reject that a passing fault of the network may have caused. */
   get isRejectInDoubt(): boolean {
-    const { count, sinceMs } = this.#sameFaults;
-    return (
-      FINAL_REJECT_CODES.some((code) => code === this.#fault?.code) &&
-      (count < 2 || this.#nowMs() < sinceMs + REJECT_DOUBT_MS)
-    );
+    const { count, sinceMs } = this.#rejects;
+    return this.#wasRejected && (count < 2 || this.#nowMs() < sinceMs + REJECT_DOUBT_MS);
+  }
+
+  get #wasRejected(): boolean {
+    return FINAL_REJECT_CODES.some((code) => code === this.#fault?.code);
   }
 
   get isPausing(): boolean {
@@ -238,8 +239,8 @@ export class ClientLink {
     const state = this.#state;
     if (state.type === 'closed' || state.type === 'idle') return;
     const nowMs = this.#nowMs();
-    if (code !== this.#fault?.code) this.#sameFaults = { count: 0, sinceMs: nowMs };
-    this.#sameFaults.count++;
+    if (!this.#wasRejected) this.#rejects = { count: 0, sinceMs: nowMs };
+    this.#rejects.count++;
     this.#fault = this.#isGuessing ? GUESSING : { reason, ...(code && { code }) };
     this.#askedMs = null;
     this.#ended++;

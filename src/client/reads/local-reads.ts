@@ -46,6 +46,8 @@ export interface LocalReadOptions {
 
 /** A query in flight at one node. The client's own queries take no room in a window. */
 interface Attempt {
+  /** Counts the attempts of all reads. */
+  readonly number: number;
   readonly link: ClientLink;
   readonly batch: OutstandingBatch | null;
 }
@@ -85,6 +87,7 @@ export class NodeQuerySender {
   /** C14: each node has a window of its own, so that a slow node delays no query to another. */
   readonly #windows = new WeakMap<ClientLink, AdmissionWindow>();
   readonly #repeats = new ReadRepeatPolicy();
+  #attempts = 0;
   #turn: number;
   isClosed = false;
 
@@ -159,7 +162,7 @@ export class NodeQuerySender {
     for (const attempt of [...read.abandoned, read.asked]) {
       if (attempt?.link !== link || attempt.batch === null) continue;
       // C14: the answer may be to the node's first copy, so the time since a later one is no latency (Karn's rule).
-      if (isFirst) this.#measure(link, attempt.batch, reply.result);
+      if (isFirst) this.#measure(attempt, attempt.batch, reply.result);
       else this.#windowOf(link).cancel(attempt.batch);
       isFirst = false;
       read.abandoned.delete(attempt);
@@ -173,11 +176,11 @@ export class NodeQuerySender {
     this.#admitAt(link);
   }
 
-  #measure(link: ClientLink, batch: OutstandingBatch, result: Uint8Array): void {
+  #measure({ link, number }: Attempt, batch: OutstandingBatch, result: Uint8Array): void {
     const { clock, identity } = this.#deps;
     const faults = identity.faults(identity.configuration.voters.length);
     this.#windowOf(link).onAnswer(batch, [result]);
-    this.#repeats.onAnswer(link.id, batch.sentMs, clock.monotonicMs(), faults);
+    this.#repeats.onAnswer(link.id, { sentMs: batch.sentMs, number }, clock.monotonicMs(), faults);
   }
 
   /**
@@ -243,7 +246,7 @@ export class NodeQuerySender {
     if (!this.#repeats.isLate(sentMs, caller.deadlineMs, nowMs)) return false;
     if (target !== null) return true;
     const isServed = this.#deps.links.all.some((link) => this.#servesAnyQuery(link));
-    return isServed && this.#repeats.admit(sentMs, nowMs);
+    return isServed && this.#repeats.admit(asked.number, nowMs);
   }
 
   failAll(error: TangaroaError): void {
@@ -313,7 +316,11 @@ export class NodeQuerySender {
     link.expectAnswer();
     if (read.asked?.link === link) return;
     this.#abandon(read);
-    read.asked = { link, batch: read.isOwn ? null : this.#windowOf(link).onSend([read]) };
+    read.asked = {
+      number: ++this.#attempts,
+      link,
+      batch: read.isOwn ? null : this.#windowOf(link).onSend([read]),
+    };
   }
 
   /** Ends an attempt that will get no answer. */

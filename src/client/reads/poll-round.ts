@@ -120,7 +120,11 @@ export class QuorumPollRound implements RoundFacts {
     this.since = maxOf(polls.map(({ since }) => since ?? answers.awaited));
     this.#sentMs = nowMs;
     if (this.isReadIndex) this.overdueMs = nowMs + 2 * options.quorumMs;
-    const silenceMs = Math.min(SILENCE_MS_MAX, Math.max(SILENCE_MS, 3 * options.previousMs));
+    const spareMs = minOf(polls.map(({ fallbackMs }) => fallbackMs)) - nowMs;
+    const silenceMs = Math.max(
+      SILENCE_MS,
+      Math.min(3 * options.previousMs, spareMs, SILENCE_MS_MAX),
+    );
     this.endMs =
       options.longPollEndMs ?? nowMs + (this.isReadIndex ? this.#readIndexTimeoutMs() : silenceMs);
   }

@@ -20,17 +20,22 @@ export class ReadRepeatPolicy {
   /** The latency at the last call of `onFirstRead`, and the time of that call. */
   #previousMs = 0;
   #firstReadMs = -Infinity;
-  /** When the newest answered read was sent. */
-  #answeredSentMs = -Infinity;
+  /** The number of the newest answered attempt. Times cannot order attempts, because a browser's clock is coarse. */
+  #answered = 0;
   #silence = { repeats: 0, untilMs: -Infinity };
 
-  onAnswer(node: NodeId, sentMs: number, nowMs: number, faults: number): void {
+  onAnswer(
+    node: NodeId,
+    { sentMs, number }: Readonly<Record<'sentMs' | 'number', number>>,
+    nowMs: number,
+    faults: number,
+  ): void {
     if (sentMs < this.#firstReadMs) return;
     const others = this.#samples.filter((sample) => sample.node !== node).slice(0, faults);
     this.#samples = [{ node, tookMs: nowMs - sentMs }, ...others];
     const ms = others.length < faults ? 0 : minOf(this.#samples.map(({ tookMs }) => tookMs));
     this.#latency = { ms, untilMs: nowMs + LATENCY_VALID_MS };
-    this.#answeredSentMs = Math.max(this.#answeredSentMs, sentMs);
+    this.#answered = Math.max(this.#answered, number);
     this.endBackoff();
   }
 
@@ -54,8 +59,8 @@ export class ReadRepeatPolicy {
   }
 
   /** Returns whether a late read may go to another node now, and counts that repeat. */
-  admit(sentMs: number, nowMs: number): boolean {
-    if (this.#answeredSentMs > sentMs) return true;
+  admit(attempt: number, nowMs: number): boolean {
+    if (this.#answered > attempt) return true;
     const { repeats, untilMs } = this.#silence;
     if (nowMs < untilMs) return false;
     this.#silence = { repeats: repeats + 1, untilMs: nowMs + backoffMs(SILENCE_BACKOFF, repeats) };

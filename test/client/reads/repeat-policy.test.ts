@@ -8,7 +8,7 @@ import { clusterWithSession } from '../fake-cluster.ts';
 function after(faults: number, ...answers: readonly Record<string, number>[]): ReadRepeatPolicy {
   const policy = new ReadRepeatPolicy();
   for (const [node, tookMs] of answers.flatMap((each) => Object.entries(each)))
-    policy.onAnswer(node as NodeId, -tookMs, 0, faults);
+    policy.onAnswer(node as NodeId, { sentMs: -tookMs, number: 1 }, 0, faults);
   return policy;
 }
 
@@ -36,9 +36,9 @@ test.each([
 
 test('C5: all reads share one backoff, until a later read is answered', () => {
   const policy = after(1);
-  const admitted = (...times: number[]) => times.filter((ms) => policy.admit(0, ms));
+  const admitted = (...times: number[]) => times.filter((ms) => policy.admit(2, ms));
   expect(admitted(400, 401, 1_199, 1_200, 2_799, 2_800)).toEqual([400, 1_200, 2_800]);
-  policy.onAnswer('n2' as NodeId, 2_800, 2_805, 1);
+  policy.onAnswer('n2' as NodeId, { sentMs: 2_800, number: 3 }, 2_805, 1);
   expect(admitted(2_810, 2_811)).toEqual([2_810, 2_811]);
 });
 

@@ -1,0 +1,26 @@
+/** C5: the rules that spare a congested link still repeat a lost read in time. */
+import { expect, test } from 'vitest';
+import { clusterWithSession } from '../fake-cluster.ts';
+
+test('C5: after a slow round, a lost poll still leaves its caller time for the log', async () => {
+  const { cluster, client, clock } = await clusterWithSession();
+  cluster.plan = () => [1_750];
+  await cluster.until(client.get('a'));
+  cluster.plan = () => [1];
+  await clock.advance(5_000);
+  cluster.plan = () => [];
+  const read = client.get('a', { timeoutMs: 7_000 });
+  await clock.advance(10);
+  cluster.plan = () => [1];
+  expect((await cluster.until(read)).text()).toBe('1');
+});
+
+test('C5: local reads that begin in the same millisecond all get past a silent node', async () => {
+  const { cluster, client } = await clusterWithSession();
+  const get = () => client.get('a', { consistency: 'local', timeoutMs: 800 });
+  cluster.plan = () => [100];
+  for (let count = 0; count < 4; count++) await cluster.until(get());
+  cluster.mute(2);
+  const results = await cluster.until(Promise.allSettled(Array.from({ length: 28 }, get)));
+  expect(results.filter(({ status }) => status === 'rejected')).toHaveLength(0);
+});
