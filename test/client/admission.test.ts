@@ -357,7 +357,8 @@ describe('C5: while bytes of large frames arrive', () => {
     trickle(cluster, ...numbers);
     cluster.mute(1, 2, 3, 4);
     client.get('a').catch(() => undefined);
-    await clock.advance(5_000);
+    // A silent poll is repeated first, and ordered after half of the caller's time.
+    await clock.advance(15_500);
     expect(Math.max(...cluster.asked) === 0).toBe(what === 'keeps waiting');
     await client.close();
   });

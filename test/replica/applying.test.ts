@@ -29,6 +29,7 @@ describe('N6: applying', () => {
       requests: [
         {
           client: cluster.clients[0]!.id,
+          name: 'alice',
           role: 'writer',
           first: 1n,
           acknowledged: 0n,
