@@ -19,6 +19,8 @@ async function open() {
     await cluster.until(client.put('b', '1'));
     expect(takeBugs()).toHaveLength(1);
     expect(log.mock.calls).toMatchObject([['error', 'bug', `a bug made ${what} fail: odd`, {}]]);
+    // A client that has lost its leader's link still asks who leads.
+    await cluster.clock.advance(100);
     expect(client.pending).toBe(0);
   };
   return { cluster, client, expectContained };
