@@ -43,6 +43,8 @@ export interface StateTransferDeps
 export class StateTransfer {
   readonly #deps: StateTransferDeps;
   #attempt: Attempt | null = null;
+  /** The download that the last new epoch has ended. The next one must still know which peers have failed. */
+  #dropped: SnapshotDownload | null = null;
   #required: CertifiedSnapshot | null = null;
   /** How often the download of each source's snapshot has stalled. */
   readonly #failures = new Map<Source, number>();
@@ -67,6 +69,7 @@ export class StateTransfer {
   reset(): void {
     this.download?.end();
     this.#attempt = null;
+    this.#dropped = null;
     this.#required = null;
     this.#failures.clear();
     this.#yields.clear();
@@ -102,7 +105,8 @@ export class StateTransfer {
   #dropIfUnproven(): void {
     if (this.#attempt === null || this.#attempt.source === null) return;
     if (this.#attempt.epoch === this.#deps.epochs.configuration.epoch) return;
-    this.#attempt.download.end();
+    this.#dropped = this.#attempt.download;
+    this.#dropped.end();
     this.#attempt = null;
   }
 
@@ -182,7 +186,7 @@ export class StateTransfer {
         if (this.#attempt !== null) onDone(stable, manifest);
       },
     };
-    return new SnapshotDownload(stable, deps, current);
+    return new SnapshotDownload(stable, deps, current ?? this.#dropped);
   }
 }
 

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { certifiedSnapshotOf } from '../../../src/replica/snapshots/checkpoints.ts';
 import { SnapshotTestNetwork, type FourNodes } from './nodes-with-states.ts';
+import { StateTransfer } from '../../../src/replica/snapshots/state-transfer.ts';
 
 /** One node has been away since entry 34. The others name the snapshot at entry 80. */
 async function afterAbsence() {
@@ -53,4 +54,30 @@ test('K4: the download of a required snapshot outlasts the epoch, because it nee
   away.epochs.add(net.chain.proofOf(1, {}));
   await net.settle();
   expect(away.took).toEqual([80]);
+});
+
+test('K6: a peer that has withheld a part is asked last, also in the next epoch', async () => {
+  const { net, away, peer } = await afterAbsence();
+  const peers = net.nodes.slice(1).map(({ id }) => id);
+  const configuration = { ...away.epochs.configuration };
+  const asked: string[] = [];
+  const transfer = new StateTransfer({
+    epochs: { configuration },
+    parts: away.parts,
+    clock: { now: () => ({ monotonicMs: net.ms }) },
+    links: {
+      peers: () => new Map(peers.map((id) => [id, { connected: true }])),
+      sendToPeer: (id: string) => asked.push(id) > 0,
+    },
+    log: () => {},
+    applied: () => away.applied,
+    offers: () => new Map(peers.map((id) => [id, certifiedSnapshotOf(peer.cuts.at(-1)!)])),
+  } as never);
+  for (let count = 0; count < 2; count++) {
+    transfer.review();
+    await net.settle();
+    net.ms += 1_000;
+    configuration.epoch++;
+  }
+  expect(asked).toEqual(peers.slice(0, 2));
 });
