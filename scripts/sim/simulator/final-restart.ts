@@ -6,6 +6,11 @@ import { InvariantViolation } from './checkers/checker.ts';
 import type { SimCluster } from './cluster.ts';
 import { convergeOrThrow, livenessBoundMs } from './liveness.ts';
 
+/** K4: a traitor can postpone a truncation for a minute. Busy clients rest meanwhile, or the seed would time out. */
+const ENTRIES_BEFORE_REST = 300;
+const ENTRIES_AFTER_REST = 20;
+const REST_MS = 5_000;
+
 /** The network must be healed, and all honest members must run. */
 export async function truncateAndRestart(world: SimCluster): Promise<void> {
   if (world.plan.snapshots !== null) await truncateLogs(world);
@@ -32,8 +37,15 @@ async function truncateLogs(world: SimCluster): Promise<void> {
 
 async function writeUntil(world: SimCluster, what: string, isDone: () => boolean): Promise<void> {
   const boundMs = livenessBoundMs(world);
-  world.clients.resume();
-  await world.run(world.scheduler.nowMs + boundMs, isDone);
-  world.clients.pause();
+  const { scheduler, clients, checkers } = world;
+  const untilMs = scheduler.nowMs + boundMs;
+  for (let entries = ENTRIES_BEFORE_REST; ; entries = ENTRIES_AFTER_REST) {
+    const restAt = checkers.agreement.highest + entries;
+    clients.resume();
+    await world.run(untilMs, () => isDone() || checkers.agreement.highest >= restAt);
+    clients.pause();
+    if (isDone() || checkers.agreement.highest < restAt) break;
+    await world.run(Math.min(untilMs, scheduler.nowMs + REST_MS), isDone);
+  }
   if (!isDone()) throw new InvariantViolation('liveness', `${what} takes more than ${boundMs} ms`);
 }
