@@ -19,7 +19,7 @@ const FIXED = {
 /** A seed in which the traitor leads first. */
 const SEED = Array.from({ length: 100 }, (_, seed) => seed).find((seed) => {
   const { traitors, progress } = randomSimPlan(seed, FIXED);
-  return traitors[0]?.node === 0 && progress?.absent === null;
+  return traitors[0]?.node === 0 && progress?.absent === null && progress.slow === null;
 })!;
 
 /** After every event, `harm` changes the state of each honest core. */
@@ -45,6 +45,19 @@ describe('a progress seed fails', () => {
       'one voter ignores heartbeats',
       (s) => s.self === 'n4' && (s.leader.freshAtMs = 0),
       /^honest terms: n4 gives up term 2 of the honest n2: silent/u,
+    ],
+    [
+      'one voter finds a near leader slow',
+      (s) =>
+        s.self === 'n4' &&
+        (s.timing.slowness = {
+          leader: s.self,
+          term: s.term,
+          cause: 'ping',
+          tookMs: 9,
+          allowedMs: 1,
+        }),
+      /^honest terms: n4 gives up term 2 of the honest n2: stalled/u,
     ],
     [
       'voters never time out',

@@ -1,6 +1,6 @@
 /**
  * Checks the steps of "Why it makes progress" in docs/specification/protocol.md, from the moment at which the network
- * becomes timely. They excuse none of the exceptions that docs/fault-model.md lists.
+ * becomes timely. Each excuse quotes its sentence of docs/fault-model.md.
  */
 import type { CoreStatus } from '../../../../src/consensus/core.ts';
 import {
@@ -41,23 +41,30 @@ export class ProtectedTerms {
   }
 }
 
+interface VoterView {
+  termOf(voter: NodeId): Term;
+  /** "It is much farther from the voters than they are from each other", and this voter has measured that (S5). */
+  findsDistant(voter: NodeId, candidate: NodeId): boolean;
+}
+
 /** Steps 1, 2, 4 and 5. One honest Suspect is enough for the traitors (S6), so the checker waits for no election. */
 export class HonestTermChecker implements InvariantChecker {
   readonly name = 'honest terms';
   readonly #terms: ProtectedTerms;
-  readonly #termOf: (node: NodeId) => Term;
+  readonly #voters: VoterView;
 
-  constructor(terms: ProtectedTerms, termOf: (node: NodeId) => Term) {
+  constructor(terms: ProtectedTerms, voters: VoterView) {
     this.#terms = terms;
-    this.#termOf = termOf;
+    this.#voters = voters;
   }
 
   signed(node: NodeId, { statement }: Signed): void {
     if (statement.kind !== 'suspect' || statement.reason === 'joined') return;
     const { epoch, wanted, reason } = statement;
-    for (let term = (wanted - 1) as Term; term >= this.#termOf(node); term--) {
+    for (let term = (wanted - 1) as Term; term >= this.#voters.termOf(node); term--) {
       const candidate = this.#terms.candidateOf({ epoch, term });
       if (candidate === null) continue;
+      if (reason === 'stalled' && this.#voters.findsDistant(node, candidate)) continue;
       const text = `${node} gives up term ${term} of the honest ${candidate}: ${reason}`;
       throw new InvariantViolation(this.name, text);
     }
@@ -120,11 +127,13 @@ export class ProgressDeadline {
     name: 'timely writes' | 'timely changes',
     terms: ProtectedTerms,
     deps: ProgressCheckerDeps,
+    retryMs = 0,
   ) {
     this.#name = name;
     this.#terms = terms;
     this.#deps = deps;
-    this.#sinceMs = deps.scheduler.nowMs;
+    // "After slow answers, a client's first retry can add up to 5 s"
+    this.#sinceMs = deps.scheduler.nowMs + retryMs;
   }
 
   /** Must be called regularly during the wait, with the status of each honest voter. */

@@ -28,6 +28,8 @@ const BACKOFF_MS_MAX = 32_000;
 /** What the frames and syncs of the slow voter take longer. */
 const SLOW_MS = 20;
 const LARGE_WRITES = { bytes: 500_000, everyMs: 100, count: 80, smallAfterMs: 5 };
+/** C4: a client's timeout is at most this multiple of the slowest of its recent writes. */
+const RETRY = { factor: 5, writes: 8, maxMs: 5_000 };
 const NEVER_MS = 2 ** 30;
 
 interface ProgressResult {
@@ -43,7 +45,15 @@ export async function runProgress(
   const terms = new ProtectedTerms(world);
   const termOf = (id: NodeId): Term =>
     world.node(id).core?.core.basicStatus().term ?? (Infinity as Term);
-  checkers.add(new HonestTermChecker(terms, termOf));
+  const findsDistant = (voter: NodeId, candidate: NodeId): boolean => {
+    const { core } = world.node(voter);
+    return (
+      candidate === plan.slow &&
+      core?.protocol === 'tangaroa' &&
+      core.core.state.timing.slowness !== null
+    );
+  };
+  checkers.add(new HonestTermChecker(terms, { termOf, findsDistant }));
   checkers.add(new BackoffChecker(terms, world));
   const [, timed, large] = genesis.configuration.clients
     .map(({ id }) => id)
@@ -67,7 +77,7 @@ export async function runProgress(
   clients.pause();
   await convergeOrThrow(world);
   checkers.finished();
-  return { faults, answered: writer.answered };
+  return { faults, answered: writer.latenciesMs.length };
 }
 
 function statusesOf({ honestNodes }: SimCluster): readonly CoreStatus[] {
@@ -153,7 +163,7 @@ function waitUntil(
 
 /** Makes one small write at a time, each within its deadline. */
 class TimedWriter {
-  answered = 0;
+  readonly latenciesMs: number[] = [];
   readonly #world: SimCluster;
   readonly #terms: ProtectedTerms;
   readonly #client: TangaroaClient;
@@ -180,17 +190,18 @@ class TimedWriter {
   }
 
   async #write(): Promise<void> {
-    let isDone = false;
+    const { scheduler } = this.#world;
+    const [sentMs, answered] = [scheduler.nowMs, this.latenciesMs.length];
+    const slowestMs = Math.max(0, ...this.latenciesMs.slice(-RETRY.writes));
+    const retryMs = Math.min(RETRY.factor * slowestMs, RETRY.maxMs);
     const put = this.#client.put('timed', 'value', { timeoutMs: NEVER_MS });
-    const problem = put.then(() => null, String).finally(() => (isDone = true));
-    await waitUntil(
-      this.#world,
-      new ProgressDeadline('timely writes', this.#terms, this.#world),
-      () => isDone,
-    );
+    const problem = put
+      .then(() => null, String)
+      .finally(() => this.latenciesMs.push(scheduler.nowMs - sentMs));
+    const deadline = new ProgressDeadline('timely writes', this.#terms, this.#world, retryMs);
+    await waitUntil(this.#world, deadline, () => this.latenciesMs.length > answered);
     const text = await problem;
     if (text !== null) throw new InvariantViolation('timely writes', `a write failed: ${text}`);
-    this.answered++;
   }
 
   /** A term from before the end of the faults is safe, too, once all honest voters follow it, and none has a request. */
