@@ -5,8 +5,13 @@
 import { InvariantViolation } from './checkers/checker.ts';
 import type { SimCluster } from './cluster.ts';
 import { convergeOrThrow, livenessBoundMs } from './liveness.ts';
+import { isSnapshotFrame } from '../../../src/wire/snapshot.ts';
+import { nodeIdOfAddress } from './network.ts';
 
-/** K4: a traitor can postpone a truncation for a minute. Busy clients rest meanwhile, or the seed would time out. */
+/**
+ * K4: a traitor that keeps asking for parts holds the log until it has grown by the state's size. With large values, the
+ * seed would time out first. So after this many entries, those requests are lost, and clients rest until the hold ends.
+ */
 const ENTRIES_BEFORE_REST = 300;
 const ENTRIES_AFTER_REST = 20;
 const REST_MS = 5_000;
@@ -45,7 +50,15 @@ async function writeUntil(world: SimCluster, what: string, isDone: () => boolean
     await world.run(untilMs, () => isDone() || checkers.agreement.highest >= restAt);
     clients.pause();
     if (isDone() || checkers.agreement.highest < restAt) break;
+    if (entries === ENTRIES_BEFORE_REST) dropSnapshotFramesOfTraitors(world);
     await world.run(Math.min(untilMs, scheduler.nowMs + REST_MS), isDone);
   }
   if (!isDone()) throw new InvariantViolation('liveness', `${what} takes more than ${boundMs} ms`);
+}
+
+function dropSnapshotFramesOfTraitors(world: SimCluster): void {
+  const { splits } = world.network;
+  world.network.splits = (from, to, frame) =>
+    (isSnapshotFrame(frame) && !world.isHonest(nodeIdOfAddress(from))) ||
+    splits?.(from, to, frame) === true;
 }
