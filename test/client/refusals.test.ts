@@ -131,7 +131,7 @@ describe.each(['cluster', 'unknown-id'] as const)('L1: forged Rejects with the c
 
 test('L1: a node that alternates its Rejects does not keep those of a quorum in doubt', async () => {
   const cluster = new FakeCluster();
-  for (const node of cluster.nodes) node.clusterId = '33'.repeat(32) as never;
+  for (const node of cluster.nodes) node.clusterId = '33'.repeat(32);
   const liar = cluster.node(1);
   Object.defineProperty(liar, 'turnsAway', {
     get: () => ({
