@@ -1,7 +1,7 @@
 /** The parts of a replica that differ between the Tangaroa protocol and plain Raft. */
-import type { Core } from '../consensus/core.ts';
+import type { BasicCoreStatus, Core } from '../consensus/core.ts';
 import type { DecodeResult } from '../base/binary.ts';
-import type { NodeId, Term } from '../consensus/model/ids.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
@@ -32,8 +32,8 @@ export interface PeerMessageCodec<M> {
   readonly acceptedIndex?: (message: M, from: NodeId) => number | null;
   /** The requests in a Forward. */
   readonly forwarded: (message: M) => readonly ClientRequest[];
-  /** Whether a verified message contains entries or requests that a node in this term needs. A replay does not. */
-  readonly isUseful: (message: M, term: Term) => boolean;
+  /** Whether a verified message contains entries or requests that a node with this status needs. A replay does not. */
+  readonly isUseful: (message: M, status: BasicCoreStatus) => boolean;
   /** Verifies a message. `proven` returns the positions that the core already knows to be proven (`Core.proven`). */
   readonly verify: (message: M, proven: () => readonly Position[]) => VerificationResult<M>;
   /** Creates the answer to a peer's fetch of committed entries (`serve`). */

@@ -146,7 +146,7 @@ export class PeerHandler<M extends AnyPeerMessage> {
     }
     const before = wire.checked();
     const verdict = wire.verify(message, () => core.proven());
-    if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus().term))
+    if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus()))
       rateLimiter.charge(from, us + (wire.checked() - before) * WORK_COST_US.signature, nowMs);
     switch (verdict.type) {
       case 'verified':
