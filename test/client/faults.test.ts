@@ -113,6 +113,24 @@ describe('C4: where requests go', () => {
       expect(statusAsked(cluster)).toBe(asked);
     });
 
+    test('C4: quick requests make a client without a leader search, but rarely', async () => {
+      const { cluster, client, clock } = await preparing();
+      cluster.node(4).stop();
+      for (const node of cluster.nodes) {
+        node.preparedIn = 2 as Term;
+        node.leaderLie = { leader: cluster.node(4).id, term: 2 };
+      }
+      cluster.plan = () => [0];
+      cluster.orderMs = 0;
+      const asked = statusAsked(cluster);
+      for (let i = 0; i < 40; i++) {
+        await clock.until(client.put('a', String(i)));
+        await clock.advance(250);
+      }
+      // One round of three queries every 3 s.
+      expect(statusAsked(cluster) - asked).toBe(12);
+    });
+
     test('C4: a later term makes the client look for its leader', async () => {
       const { cluster, client, clock } = await preparing();
       cluster.elect(cluster.node(2));

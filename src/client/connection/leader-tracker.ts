@@ -105,10 +105,15 @@ export class LeaderTracker {
     // A leader that delays two requests in a row may be censoring this client.
     if (this.#delays > 1) return this.distrust();
     const led = this.#presumedLeader();
-    // No tick may find this client busy, if its requests are quick. They would then go to all nodes permanently.
-    if (led === null) return this.tick(this.#deps.clock.monotonicMs(), true);
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (led === null) {
+      // Quick requests can end between ticks, and would go to all nodes permanently. This search is rare, because a
+      // firewall may hide the leader.
+      if (nowMs - this.#askedMs >= CHECK_INTERVAL_MS) this.#askAll(nowMs);
+      return;
+    }
     this.#isConfirmed = term !== undefined && term <= led.term;
-    if (this.#isConfirmed) this.#askedMs = this.#deps.clock.monotonicMs();
+    if (this.#isConfirmed) this.#askedMs = nowMs;
     else if (wasLate || term !== undefined) this.#forget();
   }
 
