@@ -1,6 +1,7 @@
 /** Encodes, decodes and verifies the peer messages of the Tangaroa protocol. */
 import { limits } from '../base/limits.ts';
-import type { LogIndex, Term, NodeId } from '../consensus/model/ids.ts';
+import type { BasicCoreStatus } from '../consensus/core.ts';
+import type { Term, NodeId } from '../consensus/model/ids.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import type { AppendEntriesStatement, Signed } from '../consensus/model/statement.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
@@ -24,11 +25,11 @@ export function tangaroaMessageCodec(deps: {
    * L2: a faulty signer can make a certificate slow to check. So the leader is charged only if it repeats one, or shows
    * one from before its window (N1).
    */
-  const showsNewCommit = (message: PeerMessage, prepared: LogIndex): boolean => {
+  const showsNewCommit = (message: PeerMessage, { term, prepared }: BasicCoreStatus): boolean => {
     if (message.kind !== 'append-entries' || message.entries.length > 0 || message.commit === null)
       return false;
     const { index } = certifiedPosition(message.commit);
-    if (index < prepared - limits.window) return false;
+    if (message.signed.statement.term !== term || index < prepared - limits.window) return false;
     if (index <= (shownCommits.get(message.signed.signer) ?? 0)) return false;
     shownCommits.set(message.signed.signer, index);
     return true;
@@ -44,9 +45,9 @@ export function tangaroaMessageCodec(deps: {
         ? message.signed.statement.accepted.index
         : null,
     forwarded: (message) => (message.kind === 'forward' ? message.body.requests : []),
-    isUseful: (message, { term, prepared }) =>
-      showsNewCommit(message, prepared) ||
-      (isUseful(message, term) &&
+    isUseful: (message, status) =>
+      showsNewCommit(message, status) ||
+      (isUseful(message, status.term) &&
         (message.kind !== 'append-entries' || recordIfFresh(newest, message.signed))),
     // N2: only a fetch answer can contain entries that are already proven, so `proven` is not called for other
     // messages.

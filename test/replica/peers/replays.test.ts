@@ -51,3 +51,14 @@ test('L2: a leader is charged for the commit certificates of old entries', () =>
   });
   expect(useful).toEqual([false, true, true]);
 });
+
+test('L2: the leader of another term is charged for its commit certificates', () => {
+  const cluster = makeTestCluster();
+  const wire = tangaroaMessageCodec({ ...cluster, signer: cluster.signer(cluster.nodes[1]!) });
+  const chain = chainOf(cluster, 1);
+  const signed = appendStatement(cluster, cluster.nodes[0]!, chain, { term: 5 as never });
+  const commit = certificateOf(cluster, 'commit', [chain[0]!]);
+  const isUsefulIn = (term: number): boolean =>
+    wire.isUseful({ kind: 'append-entries', signed, entries: [], commit }, statusAt(term, 0));
+  expect([4, 6, 5].map(isUsefulIn)).toEqual([false, false, true]);
+});
