@@ -241,12 +241,9 @@ export class NodeQuerySender {
   /** C5: decides on a query whose timer has ended. One that is not in flight waits for room, except for the client's own. */
   #admitRepeat({ asked, target, isOwn, sentMs, caller }: PendingRead, nowMs: number): boolean {
     if (asked === null) return isOwn;
-    const isHalfOver = nowMs >= (sentMs + caller.deadlineMs) / 2;
     // The answer may be arriving. A node can trickle bytes, so it gains only half of the caller's time.
-    if (asked.link.isTransferring && !isHalfOver) return false;
-    // The measured latency may be that of a queue which has drained, and no other read would correct it.
-    const isLastChance = isHalfOver && target === null && this.#pending.size === 1;
-    if (!isLastChance && !this.#repeats.isLate(sentMs, caller.deadlineMs, nowMs)) return false;
+    if (asked.link.isTransferring && nowMs < (sentMs + caller.deadlineMs) / 2) return false;
+    if (!this.#repeats.isLate(sentMs, caller.deadlineMs, nowMs)) return false;
     if (target !== null) return true;
     const isServed = this.#deps.links.all.some((link) => this.#servesAnyQuery(link));
     return isServed && this.#repeats.admit(asked.number, nowMs);

@@ -41,6 +41,17 @@ describe('a minute after a burst or a pause, no call fails, and calls cost as mu
   test.each<[string, DisturbedLoad]>([
     ['puts', PUTS],
     ['local reads', LOCAL_READS],
+    [
+      'many clients with one local read each',
+      {
+        ...LOCAL_READS,
+        clients: 32,
+        valueBytes: 20_000,
+        perSecond: 11,
+        timeoutMs: 3_000,
+        disturbanceMs: 6_000,
+      },
+    ],
     ['gets behind a long queue', { ...PUTS, kinds: ['get'], clients: 32 }],
     ...sampled<[string, DisturbedLoad]>(1, [
       ['distant puts', { ...PUTS, distanceMs: 150 }],
