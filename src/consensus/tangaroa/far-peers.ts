@@ -5,8 +5,11 @@
 import { limits } from '../../base/limits.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 
-/** The stream resumes at this lag. It slows the peer's fetches down, so the lag may grow again for a while. */
-const NEAR_BYTES = limits.earlyAppendsBytesMax / 2;
+/**
+ * The stream resumes at this lag, and the peer must keep it until it has fetched the rest (F7). If writes use 80 % of the
+ * link, the stream brings four times the lag meanwhile.
+ */
+const NEAR_BYTES = limits.earlyAppendsBytesMax / 4;
 
 /** The bytes that an AppendEntries with one entry has on the wire, at least, beside the entry's payload. */
 const ENVELOPE_BYTES = 256;

@@ -49,16 +49,16 @@ test.for([
   },
 );
 
-test('F8: a peer that falls further behind while it fetches is far, until it lacks only 8 MiB', () => {
+test('F8: a peer that falls further behind while it fetches is far, until it lacks only 4 MiB', () => {
   const peers = new FarPeers(BASE);
   const fetch = (above: number): void => peers.onFetch(PEER, (BASE + above + 1) as LogIndex);
   propose(peers, 10);
   fetch(-1);
   expect(propose(peers, 20)).toEqual([]);
   fetch(5);
-  fetch(21);
+  fetch(25);
   expect(propose(peers, 1)).toEqual([PEER]);
-  fetch(23);
+  fetch(27);
   expect(propose(peers, 1)).toEqual([]);
 });
 
