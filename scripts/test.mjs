@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
 import process from 'node:process';
 import { Checks } from './test/checks.mjs';
-import { PART_NAMES, SEED_RUNS, TEST_PARTS } from './test/parts.mjs';
+import { FUZZ_MINUTES, PART_NAMES, SEED_RUNS, TEST_PARTS } from './test/parts.mjs';
 import { describeMissingTools } from './test/tools.mjs';
 import { root } from './lib/run.mjs';
 
@@ -113,9 +113,8 @@ function runPart(checks, part) {
   if (part === 'static')
     return runEach(checks, [SCRIPT_TYPES, PAGE_TYPES, TEST_TYPES, FORMAT, LINT, UNUSED_CODE]);
   if (part === 'mutants') return checks.run(script('mutants', 'mutants'), { inherit: true });
-  // A shorter run would not detect memory leaks.
   if (part === 'fuzzer')
-    return checks.run(script('fuzzer', 'fuzz', '--minutes', '8'), { inherit: true });
+    return checks.run(script('fuzzer', 'fuzz', `--minutes=${FUZZ_MINUTES}`), { inherit: true });
   return runSeeds(checks);
 }
 

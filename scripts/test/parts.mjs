@@ -32,6 +32,9 @@ export const TEST_PARTS = {
 
 export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...Object.keys(TEST_PARTS)];
 
+/** A shorter run would not detect memory leaks. */
+export const FUZZ_MINUTES = 9;
+
 /** The simulator's runs in the part `seeds`, with their numbers of seeds. Each check draws the first seed. */
 export const SEED_RUNS = [
   { name: 'seeds', flags: [], usual: 16, full: 46 },

@@ -2,10 +2,12 @@
 import { existsSync } from 'node:fs';
 import { afterAll, expect, test, vi } from 'vitest';
 import { TESTS_OF_FORMER_TARGETS, FUZZ_TARGETS, findTarget } from '../../scripts/fuzz/catalogue.ts';
+import { LEAK_DETECTION_MS } from '../../scripts/fuzz/child.ts';
 import { readCorpus } from '../../scripts/fuzz/corpus.ts';
 import { runInput } from '../../scripts/fuzz/engine.ts';
 import { fuzzClusterOf } from '../../scripts/fuzz/fuzz-cluster.ts';
 import { IsolatedHost } from '../../scripts/fuzz/isolated-host.ts';
+import { FUZZ_MINUTES } from '../../scripts/test/parts.mjs';
 
 afterAll(async () => {
   for (const target of FUZZ_TARGETS) await target.close?.();
@@ -31,4 +33,8 @@ test('names of former targets lead to their tests', () => {
   const paths = Object.values(TESTS_OF_FORMER_TARGETS);
   const root = new URL('../../', import.meta.url);
   expect(paths.filter((path) => !existsSync(new URL(`${path}.test.ts`, root)))).toEqual([]);
+});
+
+test('the check fuzzes each target long enough to detect memory leaks', () => {
+  expect((FUZZ_MINUTES * 60_000) / FUZZ_TARGETS.length).toBeGreaterThanOrEqual(LEAK_DETECTION_MS);
 });
