@@ -22,8 +22,8 @@ export function tangaroaMessageCodec(deps: {
   const newest = new Map<NodeId, AppendEntriesStatement>();
   const shownCommits = new Map<NodeId, number>();
   /**
-   * L2: a faulty signer can make a certificate slow to check. So the leader is charged only if it repeats one, or shows
-   * one from before its window (N1).
+   * L2: a faulty signer can make a certificate slow to check. So the present term's leader is charged only if it repeats
+   * one, or shows one from before its window (N1).
    */
   const showsNewCommit = (message: PeerMessage, { term, prepared }: BasicCoreStatus): boolean => {
     if (message.kind !== 'append-entries' || message.entries.length > 0 || message.commit === null)

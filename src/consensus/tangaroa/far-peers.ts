@@ -6,8 +6,8 @@ import { limits } from '../../base/limits.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 
 /**
- * The stream resumes at this lag, and the peer must keep it until it has fetched the rest (F7). If writes use 80 % of the
- * link, the stream brings four times the lag meanwhile.
+ * The stream resumes at this lag. The peer buffers the new entries until it has fetched the gap (F7). If writes use 80 % of
+ * the link, the stream brings four times the lag meanwhile.
  */
 const NEAR_BYTES = limits.earlyAppendsBytesMax / 4;
 
