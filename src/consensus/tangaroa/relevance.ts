@@ -41,10 +41,10 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   // M5: the content of a message from another epoch is ignored. The message only prompts this node to send or request
   // an epoch proof, at a limited rate.
   if ('epoch' in statement && statement.epoch !== s.epoch)
-    return isWithinPeerRateLimit(s, statement.epoch < s.epoch ? 'prove' : 'ask', from);
+    return isWithinPeerRateLimit(s, statement.epoch < s.epoch ? 'prove-epoch' : 'ask', from);
   if (isUsefulForRollbackCheck(s, message)) return true;
   if ('term' in statement) {
-    if (isFromEarlierTerm(s, statement)) return isWithinPeerRateLimit(s, 'prove', from);
+    if (isFromEarlierTerm(s, statement)) return isWithinPeerRateLimit(s, 'prove-term', from);
     if (isFromWrongLeader(s, signer, statement)) return false;
     // M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
     // rate-limited request for one, because that term's designated leader could send such messages indefinitely.
@@ -75,7 +75,7 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
     case 'suspect': {
       const { wanted } = message.signed.statement;
       if (bringsProof(s, message) || isNewSuspicion(s, message)) return true;
-      return wanted <= s.term && isWithinPeerRateLimit(s, 'prove', from);
+      return wanted <= s.term && isWithinPeerRateLimit(s, 'prove-term', from);
     }
     case 'succession': {
       const { index, epoch } = message.body.entry.header;

@@ -223,8 +223,8 @@ export function isFromEarlierTerm(s: TangaroaState, { epoch, term }: StatementWi
 
 /** M5: sends a peer the proof of this node's term, at most once per heartbeat interval. */
 export function sendTermProof(s: TangaroaState, peer: NodeId): void {
-  if (peer === s.self || !isWithinPeerRateLimit(s, 'prove', peer)) return;
-  chargePeerRateLimit(s, 'prove', peer);
+  if (peer === s.self || !isWithinPeerRateLimit(s, 'prove-term', peer)) return;
+  chargePeerRateLimit(s, 'prove-term', peer);
   const body = { term: s.proof, commit: s.newestCommit };
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'proof', body }), s.termTicket);
 }

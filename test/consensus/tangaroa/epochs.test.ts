@@ -121,6 +121,22 @@ test('M5: a node that is still fetching its epoch gets the proof of the next one
   expect(epochsOf(cluster)).toEqual([2, 2, 2, 2]);
 });
 
+test('M5, S2: a candidate that has missed an epoch gets its proof, although the voters keep sending that of its term', () => {
+  const cluster = startedCluster();
+  cluster.crash(2);
+  cluster.change(1, makeChange(cluster.configuration, { first: idOf(1) }));
+  cluster.run(200);
+  cluster.node(1).step({ type: 'resign', now: cluster.now });
+  cluster.run(100);
+  cluster.crash(1);
+  cluster.run(1_000);
+  cluster.restart(2);
+  cluster.run(3_000);
+  const request = cluster.propose(3);
+  cluster.run(3_000);
+  expect(cluster.node(2).ordered).toEqual([request]);
+});
+
 test('S1, G3: voters suspect a leader that ignores a change as `stalled`', () => {
   const cluster = startedCluster();
   cluster.passes = ({ to, message }) => !(to === 'n1' && message.kind === 'forward-change');

@@ -56,7 +56,7 @@ function stateBounds(options: MemoryBoundOptions): ContainerSizeBounds {
     // A fetching node may concatenate three lists of headers: those of fetched entries that it could not hold, the
     // remaining headers of the answer, and those of an epoch's proof (G5).
     'committable[].headers': limits.fetchEntriesMax + 2 * limits.fetchHeadersMax,
-    lastActionMs: 5 * voters,
+    lastActionMs: 6 * voters,
     epochProofsSent: voters,
     'history.named': 64,
     'history.highestBySigner': voters,
