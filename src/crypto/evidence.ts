@@ -18,6 +18,18 @@ export function checkEvidence(
   );
 }
 
+/** L2: like `checkEvidence`, but hashes the headers only if a voter has signed both statements. */
+export function checkPeerEvidence(
+  evidence: EvidenceBody,
+  signatures: SignatureChecker,
+): VerificationFailure | null {
+  return (
+    signatures.evidenceStatement(evidence.first.signed) ??
+    signatures.evidenceStatement(evidence.second.signed) ??
+    checkEvidence(evidence, signatures)
+  );
+}
+
 /** G10: checks evidence against the key with which the culprit votes now. */
 export function checkCurrentKeyEvidence(
   evidence: EvidenceBody,

@@ -1,6 +1,6 @@
 /** Which keys a configuration may contain (G4), and which encodings of points are accepted (L3). */
 import { Point } from '@noble/ed25519';
-import { fromHex } from '../base/bytes.ts';
+import { fromHex, toHex } from '../base/bytes.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { PublicKey } from '../consensus/model/ids.ts';
 
@@ -75,10 +75,17 @@ export function listPublicKeys({
   ];
 }
 
-/** G4: checks every key of a configuration, and names the node or client whose key is invalid. */
-export function configurationKeyProblem(configuration: Configuration): string | null {
+/**
+ * G4: checks the keys of a configuration, except those that `previous` lists. Names the node or client whose key is
+ * invalid.
+ */
+export function configurationKeyProblem(
+  configuration: Configuration,
+  previous?: Configuration,
+): string | null {
+  const known = new Set(previous && listPublicKeys(previous).map((each) => toHex(each.publicKey)));
   for (const { name, publicKey } of listPublicKeys(configuration)) {
-    const fault = publicKeyProblem(publicKey);
+    const fault = known.has(toHex(publicKey)) ? null : publicKeyProblem(publicKey);
     if (fault !== null) return `the key of ${name} ${fault}`;
   }
   return null;

@@ -2,7 +2,11 @@
 import type { ElectionBase } from '../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration, Member } from '../consensus/model/configuration.ts';
 import { configurationOfEntry, type Entry } from '../consensus/model/entry.ts';
-import type { ClientId, Epoch, NodeId, Term } from '../consensus/model/ids.ts';
+import type { ClientId, Epoch, Hash, NodeId, Term } from '../consensus/model/ids.ts';
+import { configurationKeyProblem } from './key.ts';
+
+/** Only administrators can sign changes, and the first one to commit ends the epoch. So few are ever checked. */
+const CHECKED_CHANGES_MAX = 1_024;
 
 export class Keyring {
   readonly configuration: Configuration;
@@ -14,6 +18,8 @@ export class Keyring {
   readonly epochStart: ElectionBase;
   readonly #members: ReadonlyMap<string, Member>;
   readonly #clients: ReadonlyMap<string, ClientRecord>;
+  /** The results of `newKeyProblem`, by the digest of the next configuration. */
+  readonly #keyProblems = new Map<Hash, string | null>();
 
   constructor(epochStart: Entry) {
     const configuration = configurationOfEntry(epochStart);
@@ -41,5 +47,18 @@ export class Keyring {
 
   client(id: ClientId): ClientRecord | null {
     return this.#clients.get(id) ?? null;
+  }
+
+  /**
+   * G4: checks the keys that the next configuration adds. Each takes a millisecond, and anybody can repeat a signed
+   * change, so the result is cached (L2).
+   */
+  newKeyProblem(next: Configuration, digest: Hash): string | null {
+    const known = this.#keyProblems.get(digest);
+    if (known !== undefined) return known;
+    if (this.#keyProblems.size >= CHECKED_CHANGES_MAX) this.#keyProblems.clear();
+    const problem = configurationKeyProblem(next, this.configuration);
+    this.#keyProblems.set(digest, problem);
+    return problem;
   }
 }

@@ -21,7 +21,7 @@ import {
 } from './certificates.ts';
 import { checkConfigurationChange, checkEpochProof } from './change.ts';
 import { checkAppendEntries, checkFetchedEntries, checkRequest } from './entries.ts';
-import { checkEvidence } from './evidence.ts';
+import { checkPeerEvidence } from './evidence.ts';
 import type { SignatureChecker } from './signatures.ts';
 import { firstFailure, failAsInvalid, type VerificationFailure } from './verdict.ts';
 
@@ -118,7 +118,7 @@ function checkContent(
     case 'succession':
       return checkEpochProof(message.body, signatures);
     case 'evidence':
-      return checkEvidence(message.body, signatures);
+      return checkPeerEvidence(message.body, signatures);
   }
 }
 

@@ -10,14 +10,15 @@ import {
   type Codec,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { NODE_OPCODES } from '../base/node-codes.ts';
 import type { HashFunction } from '../consensus/model/ids.ts';
-import { signatureCodec } from '../consensus/model/layout.ts';
+import { HASH_BYTES, SIGNATURE_BYTES, signatureCodec } from '../consensus/model/layout.ts';
 import type {
   ClientMessage,
   NodeToClientMessage,
   SharedReply,
 } from '../consensus/model/message.ts';
-import { STATEMENT_CODECS, STATEMENT_CODE } from '../consensus/model/signing.ts';
+import { READ_NONCE_BYTES, STATEMENT_CODECS, STATEMENT_CODE } from '../consensus/model/signing.ts';
 import { refusalCodec, signedBodyCodec } from './body.ts';
 import { configurationChangeCodec } from './change.ts';
 import type { ClientWireContext, WireContext } from './context.ts';
@@ -88,6 +89,17 @@ export function encodeClientMessage(message: ClientMessage): Uint8Array {
 /** The size of the request that follows a frame's version and kind, without decoding it; 0 for other kinds. */
 export function requestBytesOf(frame: Uint8Array): number {
   return frame[1] === STATEMENT_CODE['client-request'] ? frame.length - 2 : 0;
+}
+
+export function isChangeFrame(frame: Uint8Array): boolean {
+  return frame[1] === STATEMENT_CODE.change;
+}
+
+/** The offset of the query in a Read: after version, kind, client, nonce, digest and signature. */
+const QUERY_AT: number = 2 + 2 * HASH_BYTES + READ_NONCE_BYTES + SIGNATURE_BYTES;
+
+export function isStatusQueryFrame(frame: Uint8Array): boolean {
+  return frame[1] === STATEMENT_CODE.read && frame[QUERY_AT] === NODE_OPCODES.status;
 }
 
 /**

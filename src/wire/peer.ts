@@ -1,7 +1,8 @@
 /** Messages between nodes: version ‖ kind ‖ signer ‖ signed statement ‖ signature ‖ other fields (M1). */
-import type { DecodeResult } from '../base/binary.ts';
+import { decode, DecodeError, type DecodeResult } from '../base/binary.ts';
 import { constant, optional, struct, union, type Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { PROTOCOL_VERSION } from '../consensus/model/handshake.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { NodeStatement, Signed, StatementOf } from '../consensus/model/statement.ts';
@@ -22,47 +23,73 @@ function statementOnly<K extends NodeStatement['kind']>(
   };
 }
 
+const UNKNOWN_KIND = 'unknown message type from a peer';
+
+const LAYOUTS: {
+  readonly [K in PeerMessage['kind']]: Codec<Extract<PeerMessage, { kind: K }>, WireContext>;
+} = {
+  'append-entries': struct({
+    kind: constant('append-entries'),
+    signed: signedCodec('append-entries'),
+    entries: entriesCodec(limits.acceptAheadMax, limits.unprovenSignaturesMax),
+    commit: optional(commitCertificateCodec),
+  }),
+  'append-entries-response': statementOnly('append-entries-response'),
+  vote: statementOnly('vote'),
+  'transfer-leadership': statementOnly('transfer-leadership'),
+  ready: statementOnly('ready'),
+  silent: statementOnly('silent'),
+  suspect: struct({
+    kind: constant('suspect'),
+    signed: signedCodec('suspect'),
+    certificate: optional(certificateCodec),
+  }),
+  'request-vote': struct({
+    kind: constant('request-vote'),
+    signed: signedCodec('request-vote'),
+    certificate: optional(certificateCodec),
+    suspicion: optional(suspicionCodec),
+  }),
+  'vote-refusal': struct({
+    kind: constant('vote-refusal'),
+    signed: signedCodec('vote-refusal'),
+    certificate: certificateCodec,
+  }),
+  'fetch-entries': signedBodyCodec('fetch-entries', BODY_CODECS['fetch-entries']),
+  entries: signedBodyCodec('entries', BODY_CODECS.entries),
+  forward: signedBodyCodec('forward', BODY_CODECS.forward),
+  'forward-change': signedBodyCodec('forward-change', BODY_CODECS['forward-change']),
+  proof: signedBodyCodec('proof', BODY_CODECS.proof),
+  succession: signedBodyCodec('succession', BODY_CODECS.succession),
+  evidence: signedBodyCodec('evidence', BODY_CODECS.evidence),
+};
+
 const messages: Codec<PeerMessage, WireContext> = union(
   'kind',
   STATEMENT_CODE,
-  {
-    'append-entries': struct({
-      kind: constant('append-entries'),
-      signed: signedCodec('append-entries'),
-      entries: entriesCodec(limits.acceptAheadMax, limits.unprovenSignaturesMax),
-      commit: optional(commitCertificateCodec),
-    }),
-    'append-entries-response': statementOnly('append-entries-response'),
-    vote: statementOnly('vote'),
-    'transfer-leadership': statementOnly('transfer-leadership'),
-    ready: statementOnly('ready'),
-    silent: statementOnly('silent'),
-    suspect: struct({
-      kind: constant('suspect'),
-      signed: signedCodec('suspect'),
-      certificate: optional(certificateCodec),
-    }),
-    'request-vote': struct({
-      kind: constant('request-vote'),
-      signed: signedCodec('request-vote'),
-      certificate: optional(certificateCodec),
-      suspicion: optional(suspicionCodec),
-    }),
-    'vote-refusal': struct({
-      kind: constant('vote-refusal'),
-      signed: signedCodec('vote-refusal'),
-      certificate: certificateCodec,
-    }),
-    'fetch-entries': signedBodyCodec('fetch-entries', BODY_CODECS['fetch-entries']),
-    entries: signedBodyCodec('entries', BODY_CODECS.entries),
-    forward: signedBodyCodec('forward', BODY_CODECS.forward),
-    'forward-change': signedBodyCodec('forward-change', BODY_CODECS['forward-change']),
-    proof: signedBodyCodec('proof', BODY_CODECS.proof),
-    succession: signedBodyCodec('succession', BODY_CODECS.succession),
-    evidence: signedBodyCodec('evidence', BODY_CODECS.evidence),
-  },
-  'unknown message type from a peer',
+  LAYOUTS,
+  UNKNOWN_KIND,
 );
+
+const KINDS = new Map(
+  (Object.keys(LAYOUTS) as PeerMessage['kind'][]).map((kind) => [STATEMENT_CODE[kind], kind]),
+);
+
+/** The kind of message that a frame claims to hold; null if peers have no such kind. */
+export function peerMessageKindOf(frame: Uint8Array): PeerMessage['kind'] | null {
+  return KINDS.get(frame[1] ?? -1) ?? null;
+}
+
+/** Decodes only the statement with which a frame begins, so that the cost does not depend on what follows it. */
+export function decodeLeadingStatement(frame: Uint8Array): DecodeResult<NodeStatement> {
+  return decode(frame.subarray(2), (reader) => {
+    const kind = peerMessageKindOf(frame);
+    if (kind === null || frame[0] !== PROTOCOL_VERSION) throw new DecodeError(UNKNOWN_KIND);
+    const { statement } = signedCodec(kind).read(reader, null);
+    reader.raw(reader.remaining);
+    return statement;
+  });
+}
 
 export function encodePeerMessage(message: PeerMessage): Uint8Array {
   return encodeFrame(messages, message);

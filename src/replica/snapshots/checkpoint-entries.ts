@@ -10,7 +10,7 @@ import {
 } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId } from '../../consensus/model/ids.ts';
 import { isBlockingSet, isQuorum } from '../../consensus/model/quorum.ts';
-import { checkCheckpointQuorum } from '../../crypto/certificates.ts';
+import { checkNewCheckpoints } from '../../crypto/certificates.ts';
 import { encodeSnapshotFrame } from '../../wire/snapshot.ts';
 import { peersWithFeature, peersWithoutFeature, logProvesFeature } from '../features.ts';
 import {
@@ -139,7 +139,7 @@ export class CheckpointEntryTracker {
     this.#forwarders.add(from);
     const stable = certifiedSnapshotOf({ checkpoints });
     if (stable.index <= Math.max(this.#checkpointed, this.#due?.index ?? 0)) return;
-    if (checkCheckpointQuorum(checkpoints, this.#checkpoints.signatures) === null)
+    if (checkNewCheckpoints(checkpoints, this.#checkpoints.signatures) === null)
       this.#forwarded = stable;
   }
 

@@ -1,5 +1,6 @@
 /** K3, K4: tests when a checkpoint entry is due, and what a node deletes once it is committed. */
-import { expect, test } from 'vitest';
+import { Point } from '@noble/ed25519';
+import { expect, test, vi } from 'vitest';
 import type { Member } from '../../../src/consensus/model/configuration.ts';
 import { checkpointOf, type CheckpointCertificate } from '../../../src/consensus/model/entry.ts';
 import type { CompactionRecord } from '../../../src/consensus/model/record.ts';
@@ -96,7 +97,7 @@ test('K3: forwarded Checkpoints of less than a quorum make no entry due', async 
   expect(away.due).toBeNull();
 });
 
-test('L3: a forwarded Checkpoint with a bad signature is charged for its slow check', async () => {
+test('L3: a forwarded Checkpoint with a bad signature costs no slow check', async () => {
   const net = new SnapshotTestNetwork();
   const [honest, liar, , away] = net.nodes as FourNodes;
   net.up.delete(away.id);
@@ -108,7 +109,10 @@ test('L3: a forwarded Checkpoint with a bad signature is charged for its slow ch
   };
   const valid = honest.due!.checkpoints;
   const forged = valid.map((each) => ({ ...each, signature: valid[0]!.signature }));
-  expect(chargeFor(liar, forged)).toBeGreaterThan(10 * chargeFor(honest, valid));
+  const points = vi.spyOn(Point, 'fromBytes');
+  const chargedUs = chargeFor(liar, forged);
+  expect([points.mock.calls.length, away.due]).toEqual([0, null]);
+  expect(chargedUs).toBe(chargeFor(honest, valid));
 });
 
 test('K3: a restarted voter times no entry, because it may have applied that entry before', async () => {
