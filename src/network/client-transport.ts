@@ -30,6 +30,7 @@ import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
 import { parseAddress } from './address.ts';
+import { ReceiveTurns } from './receive-turns.ts';
 import { describeDialError, dialWebSocket, rawDataToBytes, type DialStep } from './web-socket.ts';
 
 /** Certificates and keys in PEM, as text or bytes. */
@@ -184,19 +185,26 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProg
   };
   ws.on('upgrade', (response) => (socket = response.socket));
   ws.on('open', () => events.opened());
-  ws.on('message', (data, isBinary) => {
+  const turns = new ReceiveTurns(ws);
+  const receive = (frame: Uint8Array, isBinary: boolean): void => {
     if (isClosed) return;
-    if (isBinary) return events.received(rawDataToBytes(data));
+    if (isBinary) return events.received(frame);
     // Does not wait until the node agrees to close, because a faulty node may never do so.
     ws.close(1000);
     over('sent a frame that is not binary');
+  };
+  ws.on('message', (data, isBinary) => {
+    const frame = rawDataToBytes(data);
+    turns.run(frame.length, () => receive(frame, isBinary));
   });
   ws.on('error', (error) => {
     if (fault !== '') return;
     fault = describeDialError(error);
     isBeforeTls = tlsFaultOf(error) === 'closed-before-tls';
   });
-  ws.once('close', (code, text) => over(fault || text.toString() || `connection closed (${code})`));
+  ws.once('close', (code, text) =>
+    turns.afterWaiting(() => over(fault || text.toString() || `connection closed (${code})`)),
+  );
   const connection: Connection = {
     send: (frame) => {
       if (ws.readyState === ws.OPEN) ws.send(frame, { binary: true });
