@@ -5,6 +5,7 @@ import type { NodeId } from '../consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../consensus/model/message.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { ClientRequest } from '../consensus/model/request.ts';
+import type { NodeStatement } from '../consensus/model/statement.ts';
 import type { NodeSigner } from '../crypto/sign.ts';
 import type { VerificationResult } from '../crypto/verdict.ts';
 import type { MessageVerifier } from '../crypto/verify.ts';
@@ -22,6 +23,12 @@ export interface InboundPeerMessage<M> {
 export interface PeerMessageCodec<M> {
   readonly encode: (message: M) => Uint8Array;
   readonly decode: (frame: Uint8Array) => DecodeResult<M>;
+  /** Decodes only a frame's own statement, unverified. Absent if the protocol removes no nodes. */
+  readonly decodeStatement?: (frame: Uint8Array) => DecodeResult<NodeStatement>;
+  /** No shorter frame holds a message. */
+  readonly frameBytesMin?: number;
+  /** What a message of this size costs to read, in microseconds, besides its bytes and signatures. */
+  readonly contentUs?: (message: M, bytes: number) => number;
   /** Sorts messages that arrived together into the order in which they are handled. */
   readonly arrange: <A extends InboundPeerMessage<M>>(arrivals: readonly A[]) => readonly A[];
   /** The most signatures that `verify` may check. */

@@ -38,6 +38,7 @@ interface ComponentCallbacks<M> {
   readonly onIdle: () => void;
   readonly onFailure: (code: ReplicaHostFailureCode, error: unknown) => void;
   readonly onEvent: (event: CoreEvent<M>) => void;
+  readonly onFreeWork: (us: number) => void;
   readonly wake: () => void;
   readonly status: () => LocalNodeStatus;
 }
@@ -124,7 +125,7 @@ export function createReplicaComponents<M extends AnyPeerMessage>(
 
 function createPeerSide<M extends AnyPeerMessage>(
   deps: CommonDeps<M>,
-  { onIdle, onEvent, onFailure }: ComponentCallbacks<M>,
+  { onIdle, onEvent, onFreeWork, onFailure }: ComponentCallbacks<M>,
   writer: GroupCommitWriter,
 ): PeerSide<M> {
   const { members, voters, clients, parameters } = deps.configuration;
@@ -149,9 +150,11 @@ function createPeerSide<M extends AnyPeerMessage>(
   const onClaim = (peer: NodeId, claim: AcceptanceClaim): void => stuckVoters.claimed(peer, claim);
   const clientIds = new Set(clients.map(({ id }) => id));
   const isClient = (id: ClientId): boolean => clientIds.has(id);
+  const isRemoved = (peer: NodeId): boolean =>
+    !deps.knownEpochs.isListedSince(peer, deps.configuration.epoch);
   const peers = new PeerHandler<M>(
     { shareBytes },
-    { ...deps, rateLimiter, isClient, onEvent, onClaim },
+    { ...deps, rateLimiter, isClient, isRemoved, onEvent, onFreeWork, onClaim },
   );
   return { outbox, fetches, peers, stuckVoters };
 }

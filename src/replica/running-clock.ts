@@ -12,6 +12,8 @@ export class RunningClock {
   readonly #gapMsMax: number;
   #lastMs: number | null = null;
   #pausedMs = 0;
+  /** The free work since the last input. */
+  #workedMs = 0;
   /** When each peer was last heard, by the system's clock and by this one. */
   readonly #heard = new Map<NodeId, { readonly systemMs: number; readonly runningMs: number }>();
 
@@ -19,9 +21,16 @@ export class RunningClock {
     this.#gapMsMax = Math.max(1, heartbeatIntervalMs / 2);
   }
 
+  /** L2: work that is charged to nobody is no pause. Otherwise a leader could slow all timers with costly entries. */
+  worked(ms: number): void {
+    this.#workedMs += ms;
+  }
+
   /** Converts the system's time. Must be called for every input of the core. */
   read({ monotonicMs, wallMs }: ClockReadings): ClockReadings {
-    this.#pausedMs += Math.max(0, monotonicMs - (this.#lastMs ?? monotonicMs) - this.#gapMsMax);
+    const gapMs = monotonicMs - (this.#lastMs ?? monotonicMs) - this.#workedMs;
+    this.#pausedMs += Math.max(0, gapMs - this.#gapMsMax);
+    this.#workedMs = 0;
     this.#lastMs = monotonicMs;
     return { monotonicMs: monotonicMs - this.#pausedMs, wallMs };
   }

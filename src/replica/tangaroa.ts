@@ -1,6 +1,8 @@
 /** Encodes, decodes and verifies the peer messages of the Tangaroa protocol. */
 import { limits } from '../base/limits.ts';
 import type { BasicCoreStatus } from '../consensus/core.ts';
+import { endsEpoch } from '../consensus/model/entry.ts';
+import { SIGNATURE_BYTES } from '../consensus/model/layout.ts';
 import type { Term, NodeId } from '../consensus/model/ids.ts';
 import type { PeerMessage } from '../consensus/model/message.ts';
 import type { AppendEntriesStatement, Signed } from '../consensus/model/statement.ts';
@@ -8,9 +10,10 @@ import type { NodeSigner } from '../crypto/sign.ts';
 import type { MessageVerifier } from '../crypto/verify.ts';
 import type { WireContext } from '../wire/context.ts';
 import { countMessageSignatures } from '../wire/signature-count.ts';
-import { decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
+import { decodeLeadingStatement, decodePeerMessage, encodePeerMessage } from '../wire/peer.ts';
 import type { InboundPeerMessage, PeerMessageCodec } from './protocol.ts';
 import { certifiedPosition } from '../consensus/model/certificate.ts';
+import { configurationReadUs, WORK_COST_US } from './work.ts';
 
 /** Messages are signed by their senders (M1), and verified before they are used. */
 export function tangaroaMessageCodec(deps: {
@@ -37,6 +40,9 @@ export function tangaroaMessageCodec(deps: {
   return {
     encode: encodePeerMessage,
     decode: (frame) => decodePeerMessage(frame, context),
+    decodeStatement: decodeLeadingStatement,
+    frameBytesMin: SIGNATURE_BYTES,
+    contentUs,
     arrange: newestResponsesFirst,
     signatures: (message) => countMessageSignatures(message, context.digest),
     checked: () => verifier.checked,
@@ -55,6 +61,15 @@ export function tangaroaMessageCodec(deps: {
       verifier.peerMessage(message, message.kind === 'entries' ? proven() : []),
     entries: (body) => signer.signBody({ kind: 'entries', body }),
   };
+}
+
+function contentUs(message: PeerMessage, bytes: number): number {
+  if (message.kind === 'forward-change' || message.kind === 'succession')
+    return configurationReadUs(bytes);
+  if (message.kind !== 'append-entries' && message.kind !== 'entries') return 0;
+  const { entries } = message.kind === 'entries' ? message.body : message;
+  const configuredUs = configurationReadUs(entries.find(endsEpoch)?.payload.length ?? 0);
+  return entries.length * WORK_COST_US.entryRead + configuredUs;
 }
 
 /**

@@ -1,3 +1,5 @@
+import { limits } from '../base/limits.ts';
+
 /**
  * The CPU cost of each kind of work, in microseconds on a computer from 2020, rounded up (L2). Rate limits and the
  * event loop's time budget use these figures instead of measured times, on real nodes and in the simulator. So only the
@@ -8,6 +10,10 @@ export const WORK_COST_US = {
   frame: 25,
   /** A byte that is read from a socket, copied, decoded and collected as garbage. */
   byteRead: 0.0085,
+  /** A byte of a configuration: decoded, and validated. */
+  byteConfigured: 0.06,
+  /** Decoding an entry without its content, which takes two hashes. */
+  entryRead: 8,
   /** Verifying a signature. */
   signature: 70,
   /** Decoding a signature, or finding it in the signature cache. */
@@ -33,3 +39,18 @@ export const WORK_COST_US = {
   recordServed: 30,
   handshake: 2_000,
 } as const;
+
+export function frameReadUs(bytes: number): number {
+  return WORK_COST_US.frame + bytes * WORK_COST_US.byteRead;
+}
+
+/** The further cost of a frame of this size that holds a configuration. */
+export function configurationReadUs(bytes: number): number {
+  return Math.min(bytes, limits.configurationBytesMax) * WORK_COST_US.byteConfigured;
+}
+
+/**
+ * The share of its cost that is charged for a frame which a node drops undecoded. An honest sender cannot know that its
+ * frames are dropped, so this must leave it the traffic of a busy cluster: 20,000 frames or 58 MB a second.
+ */
+export const DROPPED_SHARE: number = 1 / 25;

@@ -10,7 +10,7 @@ import type { RefusalCode } from '../../consensus/model/message.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
 import type { Verified } from '../../consensus/model/verified.ts';
 import type { VerificationResult } from '../../crypto/verdict.ts';
-import { decodeClientMessage, messageIdForRefusal } from '../../wire/client.ts';
+import { decodeClientMessage, isChangeFrame, messageIdForRefusal } from '../../wire/client.ts';
 import { decodeReadQuery, isPoll } from '../../wire/read-query.ts';
 import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
 import type { ClassifiedRequest } from '../machine-entry.ts';
@@ -23,7 +23,7 @@ import { describeStaleEpoch, ReadDispatcher, type ReadDispatcherDeps } from './r
 import { ReadQueue } from './read-queue.ts';
 import type { ReplicaComponentDeps } from '../replica-deps.ts';
 import type { ExecutionReport, QueueSizes } from '../../wire/report.ts';
-import { WORK_COST_US } from '../work.ts';
+import { configurationReadUs, WORK_COST_US } from '../work.ts';
 
 export interface ClientHandlerDeps
   extends
@@ -219,6 +219,7 @@ export class ClientHandler {
     const { client } = from;
     if (frame.length > FRAME_BYTES_MAX)
       return this.#refuse(from, 'too-large', 0n, tooLarge(frame.length));
+    if (isChangeFrame(frame)) this.#charge(client, configurationReadUs(frame.length));
     const decoded = decodeClientMessage(frame, this.#deps.context);
     if (!decoded.ok) return this.#close(from, 0n, `malformed frame: ${decoded.reason}`);
     const message = decoded.value;

@@ -2,6 +2,7 @@
  * Handles frames of peers round-robin: decodes them, asks the core whether they matter (M6), and verifies them. It does
  * a limited amount of work per turn of the event loop, so that clients, heartbeats and the disk are not starved (L2).
  */
+import type { DecodeResult } from '../../base/binary.ts';
 import { FairQueue } from '../../base/fair-queue.ts';
 import { limits } from '../../base/limits.ts';
 import type { Core, CoreEvent } from '../../consensus/core.ts';
@@ -12,7 +13,7 @@ import type { AcceptanceClaim } from './stuck-voters.ts';
 import type { Links } from '../ports.ts';
 import type { AnyPeerMessage, InboundPeerMessage, PeerMessageCodec } from '../protocol.ts';
 import type { ReportCounters, QueueSizes } from '../../wire/report.ts';
-import { WORK_COST_US } from '../work.ts';
+import { DROPPED_SHARE, frameReadUs, WORK_COST_US } from '../work.ts';
 
 export interface PeerHandlerDeps<M> {
   readonly wire: Omit<PeerMessageCodec<M>, 'encode' | 'entries'>;
@@ -21,10 +22,14 @@ export interface PeerHandlerDeps<M> {
   readonly counters: ReportCounters;
   /** Whether the configuration lists a client. */
   readonly isClient: (id: ClientId) => boolean;
+  /** Whether neither this epoch nor a later one lists a peer. */
+  readonly isRemoved: (peer: NodeId) => boolean;
   /** Monotonic milliseconds. */
   readonly nowMs: () => number;
-  readonly core: Pick<Core<M>, 'wants' | 'basicStatus' | 'proven' | 'certified'>;
+  readonly core: Pick<Core<M>, 'wants' | 'trim' | 'basicStatus' | 'proven' | 'certified'>;
   readonly onEvent: (event: CoreEvent<M>) => void;
+  /** Called with the cost of a message that is charged to nobody, before the core gets it. */
+  readonly onFreeWork: (us: number) => void;
   /** Called for each Response, also for those that the core does not want. */
   readonly onClaim?: (peer: NodeId, claim: AcceptanceClaim) => void;
 }
@@ -84,7 +89,10 @@ export class PeerHandler<M extends AnyPeerMessage> {
 
   /** L2: queues a frame. If the queue is full, a frame is dropped, as on any network. */
   push(from: NodeId, frame: Uint8Array): void {
-    this.#deps.counters.framesDropped += this.#inbox.push(from, frame, frame.length);
+    const { counters, wire } = this.#deps;
+    // A socket delivers hundreds of thousands of such frames before the next drain, unless they pause it.
+    if (frame.length < (wire.frameBytesMin ?? 0)) this.charge(from, WORK_COST_US.frame);
+    counters.framesDropped += this.#inbox.push(from, frame, frame.length);
   }
 
   clear(): void {
@@ -105,10 +113,8 @@ export class PeerHandler<M extends AnyPeerMessage> {
       const { key: from, item: frame, bytes } = next;
       const message = this.#decode(from, frame, nowMs);
       const signatures = message === null ? 0 : wire.signatures(message);
-      const readUs =
-        WORK_COST_US.frame +
-        bytes * WORK_COST_US.byteRead +
-        signatures * WORK_COST_US.signatureRead;
+      const contentUs = message === null ? 0 : (wire.contentUs?.(message, bytes) ?? 0);
+      const readUs = frameReadUs(bytes) + contentUs + signatures * WORK_COST_US.signatureRead;
       us += readUs + signatures * WORK_COST_US.signature;
       if (message !== null) arrivals.push({ from, message, bytes, us: readUs });
     }
@@ -122,19 +128,32 @@ export class PeerHandler<M extends AnyPeerMessage> {
 
   #decode(from: NodeId, frame: Uint8Array, nowMs: number): M | null {
     if (this.#closed.has(from)) return null;
-    const decoded = this.#deps.wire.decode(frame);
-    if (decoded.ok) return decoded.value;
-    this.#deps.rateLimiter.charge(
-      from,
-      WORK_COST_US.frame + frame.length * WORK_COST_US.byteRead,
-      nowMs,
-    );
-    this.#reject(from, `malformed frame: ${decoded.reason}`);
+    const { wire, rateLimiter, isRemoved } = this.#deps;
+    const skimmed = isRemoved(from) ? this.#skim(from, frame) : null;
+    const decoded = skimmed ?? wire.decode(frame);
+    if (decoded.ok && decoded.value !== null) return decoded.value;
+    rateLimiter.charge(from, frameReadUs(frame.length), nowMs);
+    if (!decoded.ok) this.#reject(from, `malformed frame: ${decoded.reason}`);
     return null;
   }
 
+  /**
+   * G8, M5: a removed node gets only the proofs that it lacks, and the entries of its own epochs. The proofs depend on
+   * nothing but the epoch that it names, so the rest of its frame stays undecoded. Returns null for a fetch.
+   */
+  #skim(from: NodeId, frame: Uint8Array): DecodeResult<null> | null {
+    const { wire, counters, onEvent } = this.#deps;
+    const decoded = wire.decodeStatement?.(frame);
+    if (decoded?.ok !== true) return decoded ?? null;
+    const statement = decoded.value;
+    if (statement.kind === 'fetch-entries') return null;
+    counters.unwanted++;
+    if ('epoch' in statement) onEvent({ type: 'other-epoch', from, epoch: statement.epoch });
+    return { ok: true, value: null };
+  }
+
   #verifyAndDeliver({ from, message, bytes, us }: DecodedArrival<M>, nowMs: number): void {
-    const { rateLimiter, core, counters, wire, onEvent, onClaim } = this.#deps;
+    const { rateLimiter, core, counters, wire, onEvent, onFreeWork, onClaim } = this.#deps;
     const index = wire.acceptedIndex?.(message, from) ?? null;
     if (index !== null)
       onClaim?.(from, { index, verify: () => wire.verify(message, () => []).type === 'verified' });
@@ -145,9 +164,11 @@ export class PeerHandler<M extends AnyPeerMessage> {
       return;
     }
     const before = wire.checked();
-    const verdict = wire.verify(message, () => core.proven());
+    const verdict = wire.verify(core.trim?.(message) ?? message, () => core.proven());
+    const spentUs = us + (wire.checked() - before) * WORK_COST_US.signature;
     if (verdict.type !== 'verified' || !wire.isUseful(message, core.basicStatus()))
-      rateLimiter.charge(from, us + (wire.checked() - before) * WORK_COST_US.signature, nowMs);
+      rateLimiter.charge(from, spentUs, nowMs);
+    else onFreeWork(spentUs);
     switch (verdict.type) {
       case 'verified':
         counters.verified++;
@@ -195,7 +216,12 @@ export class PeerHandler<M extends AnyPeerMessage> {
   #reject(from: NodeId, reason: string): void {
     this.#deps.counters.rejected++;
     this.#closed.add(from);
+    const { length, bytes } = this.#inbox;
     this.#inbox.drop(from);
+    const droppedUs =
+      (length - this.#inbox.length) * WORK_COST_US.frame +
+      (bytes - this.#inbox.bytes) * WORK_COST_US.byteRead;
+    this.charge(from, DROPPED_SHARE * droppedUs);
     this.#deps.links.closePeer(from, reason);
   }
 }

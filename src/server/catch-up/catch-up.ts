@@ -88,8 +88,8 @@ export class NodeCatchUp {
     this.#wake();
   }
 
-  peerFrame(from: NodeId, frame: Uint8Array): void {
-    this.#deps.entries?.peerFrame(from, frame);
+  peerFrame(from: NodeId, frame: Uint8Array): boolean {
+    return this.#deps.entries?.peerFrame(from, frame) ?? false;
   }
 
   /** Resolves when this class is not reading the log. */

@@ -6,7 +6,7 @@ import { TransferClock } from '../../base/answer-timer.ts';
 import { errorText } from '../../base/text.ts';
 import { limits } from '../../base/limits.ts';
 import { PeerTurns } from '../../base/peer-turns.ts';
-import { measureEntries, parentPosition, type Entry } from '../../consensus/model/entry.ts';
+import { parentPosition, payloadBytesOf, type Entry } from '../../consensus/model/entry.ts';
 import type { LogIndex, NodeId, Term } from '../../consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../../consensus/model/message.ts';
 import { isHashChain, isOnHashChain, hashHeaders } from '../../consensus/model/chain.ts';
@@ -119,19 +119,20 @@ export class LostEntryFetcher {
 
   /**
    * Handles a frame of a peer. No signature is checked, because answers are proven by their hashes, and the link
-   * authenticates the peer.
+   * authenticates the peer. Returns whether the frame has brought lost entries.
    */
-  peerFrame(from: NodeId, frame: Uint8Array): void {
+  peerFrame(from: NodeId, frame: Uint8Array): boolean {
     const decoded = decodePeerMessage(frame, this.#deps.context);
-    if (!decoded.ok) return;
+    if (!decoded.ok) return false;
     const message = decoded.value;
     if (message.kind === 'fetch-entries') {
       const proof = { committed: message.body.head, headers: [], leader: null, commit: null };
       this.#server.enqueue(from, { from: message.body.from, proof });
-    } else if (message.kind === 'entries') this.#onAnswer(from, message.body);
+    }
+    return message.kind === 'entries' && this.#onAnswer(from, message.body);
   }
 
-  #onAnswer(peer: NodeId, body: FetchedEntriesBody): void {
+  #onAnswer(peer: NodeId, body: FetchedEntriesBody): boolean {
     const { store, log, clock } = this.#deps;
     const now = this.#clock.read(clock.now().monotonicMs);
     const from = body.entries[0]?.header.index ?? 0;
@@ -142,7 +143,7 @@ export class LostEntryFetcher {
     if (!isUseful && peer === this.#turns.awaited) this.#nextAtMs = now + PAUSE_MS;
     this.#turns.onAnswer(peer, from, isUseful, now);
     this.#spans.set(peer, spanAfter(body, isUseful));
-    if (!isUseful) return;
+    if (!isUseful) return false;
     this.#attempts = 0;
     const text = `${peer} returned ${entries.length} lost entries`;
     log('info', 'entries-repaired', text, { peer, from: first.header.index });
@@ -151,6 +152,7 @@ export class LostEntryFetcher {
       .write(entries.map((entry) => ({ type: 'entry', entry }) as const))
       .then(() => (isLast ? this.#end?.found() : this.step()))
       .catch((error: unknown) => this.#end?.failed(error));
+    return true;
   }
 
   /** Returns the entries of an answer that hashes link to the top of a gap, and removes them from the gaps. */
@@ -178,7 +180,7 @@ function gapsAround(found: readonly Entry[], gap: Gap): readonly Gap[] {
 
 /** A peer is asked for fewer entries than it sent if they did not reach the gap's top, and for more if more would fit. */
 function spanAfter({ entries }: FetchedEntriesBody, isUseful: boolean): number {
-  const isFull = 2 * measureEntries(entries).bytes >= limits.fetchBytesMax;
+  const isFull = 2 * payloadBytesOf(entries) >= limits.fetchBytesMax;
   const span = isUseful ? entries.length * (isFull ? 1 : 2) : Math.floor(entries.length / 2);
   return Math.max(1, Math.min(span, limits.fetchEntriesTarget));
 }

@@ -59,6 +59,8 @@ class Room {
         counters: this.counters,
         rateLimiter: this.rateLimiter,
         isClient: () => true,
+        isRemoved: () => false,
+        onFreeWork: () => {},
         nowMs: () => 0,
         links: {
           closePeer: (_, reason) => {

@@ -27,6 +27,7 @@ const recovered = { commit: null } as RecoveredState;
 /** A replica that ends on request, with `successor` if there is one by then. */
 class LazyReplica {
   successor: NextEpochStartState | null = null;
+  isAlive = true;
   readonly stopped: Promise<NextEpochStartState | null>;
   end!: (error?: Error) => void;
 
@@ -75,7 +76,7 @@ function makeHost(own: Partial<ReplicaHostDeps> = {}) {
       run: () => new Promise((resolve) => (waiting = resolve)),
       stop: () => waiting(null),
       take,
-      peerFrame: () => undefined,
+      peerFrame: () => false,
     },
     log: () => undefined,
     clock: new SteppedClock(),
