@@ -121,6 +121,8 @@ export interface AttackerReport {
   readonly did: Readonly<Record<string, number>>;
   readonly broke: readonly string[];
   readonly late: readonly string[];
+  /** Why the round ended too early. Absent if it did not. */
+  readonly unfinished?: readonly string[];
   /** Observations for a reader. Repeated lines are counted. */
   readonly said: readonly string[];
 }

@@ -8,4 +8,6 @@ export interface AttackReporter {
   broke(guarantee: string): void;
   /** Like `broke`, for a violation that an overloaded computer can cause as well. */
   late(guarantee: string): void;
+  /** Reports that the round ended before the attack could have done harm, so that it is not judged. */
+  unfinished(reason: string): void;
 }

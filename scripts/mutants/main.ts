@@ -1,11 +1,13 @@
 /**
  * `npm run mutants -- [options]`: proves that the simulator can fail. Prints the result of each mutant, and ends with
- * status 1 if one survived.
+ * status 1 if one survived. With `--attacks`, it proves the same of the attack lab.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { ATTACK_PAIRS, type AttackPair } from './by-attacks.ts';
 import { MUTANTS } from './catalogue.ts';
+import { runAttackPairs, type PairRound } from './run-attacks.ts';
 import { runMutants, type MutantRun } from './runner.ts';
 import type { MutantResult } from './hunt.ts';
 import { MutantError, readScenarios, readSources, type Mutant } from './mutant.ts';
@@ -20,12 +22,22 @@ const USAGE = `npm run mutants -- [options]
   --file F         the mutants in this JSON file: name, rule, why, edits [find, replace], seeds, fixed
   --trace          for each detected mutant, the last actions of its nodes
   --list           list all mutants, with the purpose of each rule
+
+npm run mutants -- --attacks [options]
+  Plays attacks of the lab against real processes. Each must break its mutant, and the real build must hold.
+  --only A,B       only these attacks
+  --quick          only the attacks that the README names
+  --mutants-only   skip the real build, which \`npm run attack\` plays, too
+  --trace          the lab's report of each round
+  --list           list all pairs, with the purpose of each defence
 `;
 
 const RULES_LEGEND =
   'Codes such as S1 name rules in docs/specification/rules.md. "section 1" refers to docs/specification/protocol.md.\n';
 
 const OPTIONS = {
+  attacks: { type: 'boolean' },
+  'mutants-only': { type: 'boolean' },
   only: { type: 'string' },
   quick: { type: 'boolean' },
   open: { type: 'boolean' },
@@ -120,9 +132,58 @@ function formatResult(
   return row(name, rule, '—', `SURVIVED ${test ?? `${job.seeds} seeds${scenarios}`}`);
 }
 
+function chosenPairs(values: Values): readonly AttackPair[] {
+  for (const name of ['open', 'scenarios', 'seeds', 'from', 'file'] as const)
+    if (name in values) fail(`--${name} does not apply to --attacks`);
+  const names = values.only?.split(',');
+  if (names === undefined)
+    return ATTACK_PAIRS.filter(({ isQuick }) => values.quick !== true || isQuick === true);
+  for (const name of names)
+    if (!ATTACK_PAIRS.some(({ attack }) => attack === name))
+      fail(`no pair has the attack ${name}; --attacks --list names them`);
+  return ATTACK_PAIRS.filter(({ attack }) => names.includes(attack));
+}
+
+function pairRow(attack: string, build: string, rest: string): string {
+  return `${attack.padEnd(23)}${build.padEnd(31)}${rest}\n`;
+}
+
+function formatRound({ pair, isMutant, verdict, isExpected, reasons }: PairRound): string {
+  const expected = isMutant ? `broken by ${String(pair.harm)}` : 'held';
+  const text = isExpected ? verdict : `UNEXPECTED ${verdict}, instead of ${expected}`;
+  const lines = reasons.map((reason) => `    ${reason}\n`).join('');
+  return pairRow(pair.attack, isMutant ? pair.mutant.name : 'the real build', text) + lines;
+}
+
+async function playPairs(values: Values): Promise<void> {
+  const pairs = chosenPairs(values);
+  if (values.list === true) {
+    process.stdout.write(RULES_LEGEND);
+    for (const { attack, mutant } of pairs)
+      process.stdout.write(pairRow(attack, mutant.name, `${mutant.rule.padEnd(11)}${mutant.why}`));
+    return;
+  }
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.on(signal, () => stop.abort());
+  const sources = readSources(join(root, 'src'));
+  const skipsRealBuild = values['mutants-only'] === true;
+  const count = { expected: 0, unexpected: 0 };
+  process.stdout.write(pairRow('attack', 'against', 'verdict'));
+  await runAttackPairs(pairs, { root, sources, skipsRealBuild, stop: stop.signal }, (round) => {
+    count[round.isExpected ? 'expected' : 'unexpected']++;
+    process.stdout.write(formatRound(round));
+    if (values.trace === true || !round.isExpected) process.stdout.write(`\n${round.output}\n`);
+  });
+  process.stdout.write(`${count.expected} as expected, ${count.unexpected} unexpected\n`);
+  process.exitCode = stop.signal.aborted ? 130 : Math.min(1, count.unexpected);
+}
+
 async function main(): Promise<void> {
   const values = readArguments();
   if (values.help === true) return void process.stdout.write(USAGE);
+  if (values.attacks === true) return playPairs(values);
+  if ('mutants-only' in values) fail('--mutants-only needs --attacks');
   process.stdout.write(RULES_LEGEND);
   if (values.list === true) {
     for (const { name, rule, why, open } of chosen(values))

@@ -11,14 +11,16 @@ import { listAllAttacks } from '../../scripts/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../../scripts/sim/simulator/protocol-profiles.ts';
 import { RULES } from '../docs/rules.ts';
+import { ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
 import { MUTANTS } from '../../scripts/mutants/catalogue.ts';
 import { mutate, readScenarios, readSources, type Mutant } from '../../scripts/mutants/mutant.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const sources = readSources(join(root, 'src'));
-const names = MUTANTS.map(({ name }) => name);
+const ALL = [...new Set([...MUTANTS, ...ATTACK_PAIRS.map(({ mutant }) => mutant)])];
+const names = ALL.map(({ name }) => name);
 
-test.for(MUTANTS)('$name applies to the source', (mutant) => {
+test.for(ALL)('$name applies to the source', (mutant) => {
   for (const [file, text] of mutate(mutant, sources)) expect(text).not.toBe(sources.get(file));
 });
 
@@ -41,7 +43,7 @@ test('every mutant has a unique name, and breaks a rule of the protocol', () => 
   const page = readFileSync(join(root, 'docs/specification/protocol.md'), 'utf8');
   const core = readdirSync(join(root, 'src/consensus/raft'));
   const cited = core.map((file) => sources.get(`consensus/raft/${file}`)).join('\n');
-  for (const { name, rule } of MUTANTS)
+  for (const { name, rule } of ALL)
     for (const one of rule.split(', ')) {
       const section = /^Raft (?<section>.+)$/u.exec(one)?.groups?.['section'];
       const isDefined = one.startsWith('section ')

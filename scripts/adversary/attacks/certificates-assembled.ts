@@ -146,13 +146,18 @@ export function findHighestElectionBase(me: Traitor, belowTerm: number): RankedE
 
 /**
  * Builds a certificate that violates N5: it has a quorum's Responses of `term`, but certifies an entry of an earlier
- * term, below the base. Its rank (term, index) would be above everything committed before that term.
+ * term, below the base. Its rank (term, index) would be above everything committed before that term. The entry
+ * is `depth` entries below the term's first one, by default a random few.
  */
-export function forgeOldTermCertificate(me: Traitor, term: number): RankedElectionBase | null {
+export function forgeOldTermCertificate(
+  me: Traitor,
+  term: number,
+  depth?: number,
+): RankedElectionBase | null {
   const reached = findAcceptedChain(me, term);
   const first = reached?.chain[0]?.header.index;
   if (reached === null || first === undefined) return null;
-  const index = Math.max(2, first - me.random.between(1, 8));
+  const index = Math.max(2, first - (depth ?? me.random.between(1, 8)));
   const top = reached.chain.at(-1) as HashedHeader;
   const chain = me.coordinator.overheard.chainTo(top.hash, index);
   if (index >= first || chain === null) return null;

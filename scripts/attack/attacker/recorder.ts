@@ -21,6 +21,7 @@ export class AttackRecorder implements AttackReporter {
   readonly #did = new Map<string, number>();
   readonly #broke = new Set<string>();
   readonly #late = new Set<string>();
+  readonly #unfinished = new Set<string>();
   readonly #said = new Map<string, Kind>();
   /** The number of lines of further kinds. */
   #others = 0;
@@ -37,6 +38,10 @@ export class AttackRecorder implements AttackReporter {
     this.#late.add(guarantee);
   }
 
+  unfinished(reason: string): void {
+    this.#unfinished.add(reason);
+  }
+
   say(line: string): void {
     const speaker = SPEAKER.exec(line)?.[0] ?? '';
     const kind = speaker + line.slice(speaker.length).replaceAll(VARYING, '#');
@@ -51,6 +56,7 @@ export class AttackRecorder implements AttackReporter {
       did: Object.fromEntries(this.#did),
       broke: [...this.#broke],
       late: [...this.#late],
+      ...(this.#unfinished.size > 0 && { unfinished: [...this.#unfinished] }),
       said: [...[...this.#said.values()].map(kindText), ...this.#othersText()],
     };
   }

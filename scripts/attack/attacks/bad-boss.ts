@@ -11,11 +11,13 @@ import {
 import { resignAtOnceAttack } from '../../adversary/attacks/leader-resign.ts';
 import { wrongReadsAttack, wrongResultsAttack } from '../../adversary/attacks/false-replies.ts';
 import { TWO_CHAINS } from '../../adversary/attacks/variants.ts';
+import { getAttackByName } from '../../adversary/catalogue.ts';
 import * as falseLeaders from '../../adversary/raft/attacks/false-leaders.ts';
 import * as abusiveLeaders from '../../adversary/raft/attacks/abusive-leaders.ts';
 import type { MemberAttack } from '../attack.ts';
 import { VICTIM_CLIENT } from '../lab/cluster.ts';
 import { loadRecordKey } from '../load/workload.ts';
+import { breakHashChain, commitRivalEntry } from './rival-entries.ts';
 
 /**
  * The share of the request timeout for which the leader waits. The rest is for its entry to reach the others in time.
@@ -53,22 +55,22 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
   {
     name: 'rewrite-history',
     tries:
-      'the leader shows all nodes one log, waits for its commit, and then shows a conflicting log of the same term',
+      'the leader changes an earlier entry below a true head. Then it shows all nodes one log, waits for its commit, and shows a conflicting log of the same term',
     holds:
-      'a voter never drops an entry that it accepted in a term because the leader says so (N2, E5), and asks for a new leader instead (S1). The two signed statements are evidence (V1)',
+      'the hash of an entry covers all earlier ones (N2). A voter never drops an entry that it accepted in a term because the leader says so (N2, E5), and asks for a new leader instead (S1). The two signed statements are evidence (V1)',
     by: 'leader',
     convicts: true,
-    tangaroa: ['rewrite-history'],
+    tangaroa: [breakHashChain(getAttackByName('rewrite-history').make)],
     raft: [falseLeaders.raftRewriteHistoryAttack],
   },
   {
     name: 'commit-early',
     tries:
-      'the leader claims that entries are committed, with too few acknowledgements, or with those of only the first of the two rounds',
+      'the leader claims that entries are committed, also ones that only one voter has, with too few acknowledgements, or with those of only the first of the two rounds',
     holds:
       'followers trust only quorum certificates, which contain the signatures of a quorum (N5, N6)',
     by: 'leader',
-    tangaroa: [falseCommitAttack(['premature', 'too few', 'too few'])],
+    tangaroa: [commitRivalEntry(falseCommitAttack(['premature', 'too few', 'too few']))],
     raft: [falseLeaders.raftCommitEarlyAttack],
   },
   {

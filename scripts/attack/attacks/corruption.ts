@@ -202,7 +202,7 @@ export const CORRUPTION_ATTACKS: readonly AttackDefinition[] = [
     name: 'twin-boss',
     tries: 'starts a copy of a follower, and restarts leaders until the two copies lead',
     holds:
-      'two leaders with one key are like a leader that signs two conflicting logs: quorums share an honest voter (N2), and voters that see both signatures ask for a new leader (V1, S1)',
+      'a copy stops when peers show it a signature of the other (B6). Otherwise two leaders with one key are like a leader that signs two conflicting logs: quorums share an honest voter (N2), and voters that see both signatures ask for a new leader (V1, S1)',
     by: 'disk',
     afterwards: 'traitor',
     act: (node) =>

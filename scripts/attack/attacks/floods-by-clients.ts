@@ -114,26 +114,39 @@ const QUERIES: readonly Uint8Array[] = [
 ];
 
 const HOARD = 'mallory/';
-const HOARD_BYTES_MAX = 4 * 2 ** 20;
+const HOARD_BYTES_MAX = 2 ** 20;
+const HOARDED_VALUE_BYTES = 32_768;
+const HOARDED_AT_ONCE = 4;
 
 /** Large values and empty ones, always under new keys. */
 function hoards(number: bigint): readonly KeyValueCommand[] {
   const key = `${HOARD}${number}`;
-  return [put(`${key}/large`, 32_768), ...times(16, (at) => put(`${key}/${at}`, 0))];
+  return [put(`${key}/large`, HOARDED_VALUE_BYTES), ...times(16, (at) => put(`${key}/${at}`, 0))];
 }
 
-/** Checks once a second that no node stores more than the limit. */
-async function watchSpace({ genesis, readerKey, stop, broke }: OutsiderContext): Promise<void> {
+/**
+ * Checks once a second that no node stores more than the limit. That shows something only once the prefix is full, and
+ * the attacker has sent well beyond it.
+ */
+async function watchSpace(outside: OutsiderContext, sentBytes: () => number): Promise<void> {
+  const { genesis, readerKey, stop, broke, unfinished } = outside;
   await using client = openClient({ genesis, secretKey: readerKey });
+  let isTested = false;
   while (!stop.aborted) {
+    const isBeyond = sentBytes() > HOARD_BYTES_MAX + 2 * HOARDED_AT_ONCE * HOARDED_VALUE_BYTES;
     for (const report of await client.statusAll()) {
       const space = report.ok ? (parseStatusReport(report.status.report).space ?? []) : [];
       const used = space.find(({ prefix }) => prefix === HOARD)?.used ?? 0;
       if (used > HOARD_BYTES_MAX)
         broke(`${report.node} stores ${used} bytes, above the quota of ${HOARD_BYTES_MAX}`);
+      isTested ||= isBeyond && used + HOARDED_VALUE_BYTES > HOARD_BYTES_MAX;
     }
     await sleep(1_000, undefined, { signal: stop }).catch(() => undefined);
   }
+  if (!isTested)
+    unfinished(
+      `its writes did not reach the quota of ${HOARD_BYTES_MAX} bytes; use more --seconds`,
+    );
 }
 
 /** RFC 6455, 5.2: operation codes with the bit of the last fragment. */
@@ -251,7 +264,12 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     role: `writer:${HOARD}`,
     flags: ['--limit', `${HOARD}=${HOARD_BYTES_MAX}`],
     act: withClient(async (client, outside) => {
-      await Promise.all([client.flood(4, hoards), watchSpace(outside)]);
+      let sentBytes = 0;
+      const flood = client.flood(HOARDED_AT_ONCE, (number) => {
+        sentBytes += HOARDED_VALUE_BYTES;
+        return hoards(number);
+      });
+      await Promise.all([flood, watchSpace(outside, () => sentBytes)]);
     }),
   },
   {

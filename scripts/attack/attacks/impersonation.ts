@@ -2,9 +2,6 @@
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
-import { forgeOldTermCertificate } from '../../adversary/attacks/certificates-assembled.ts';
-import { RatePacer } from '../../adversary/pace.ts';
-import type { TangaroaAttackDescriptor } from '../../adversary/traitor.ts';
 import type { AttackDefinition, OutsiderContext } from '../attack.ts';
 import { STOLEN_PREFIX } from '../lab/cluster.ts';
 import { loadRecordKey } from '../load/workload.ts';
@@ -17,9 +14,15 @@ import {
 } from '../attacker/forgeries.ts';
 import { TraitorNode } from '../attacker/node.ts';
 import { sleepUnlessStopped, runningTargetNodes, type TargetNode } from '../attacker/pace.ts';
+import { forgeFutureRequests, replayClientRequests } from './forwarded-requests.ts';
 import { runManInTheMiddle } from './man-in-the-middle.ts';
 import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-impersonation.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
+import {
+  certifyBelowBase,
+  hideCommitsFromSuccessor,
+  restartHonestLeaders,
+} from './stale-elections.ts';
 import { swapAnswers } from './swapped-answers.ts';
 
 /**
@@ -60,37 +63,6 @@ function borrowNames(outside: OutsiderContext): Promise<unknown> {
   );
   return Promise.all(nodes.flatMap((me) => runningTargetNodes(outside).map((to) => lieTo(me, to))));
 }
-
-/** A false certificate closes the link. The attacker sends them slowly enough to receive messages in between. */
-const SHOWN_PER_SECOND = 2.5;
-
-/**
- * Resigns the terms that traitors lead, so that there is a term with a base above the genesis. Then it presents the
- * Responses of that term as a certificate for an entry below the base. A node that accepted it would lock on an older
- * log, or elect a leader with one (N5).
- */
-const showBelowBase: TangaroaAttackDescriptor['make'] = (me) => {
-  const { coordinator, forge } = me;
-  const pace = new RatePacer(SHOWN_PER_SECOND);
-  return {
-    onTick: () => {
-      const { term } = me.status;
-      if (pace.due(me.nowMs) === 0) return;
-      const candidate = coordinator.candidateOf(term);
-      if (coordinator.isTraitor(candidate)) {
-        me.log(`resigns term ${term}`);
-        return me.send('all', forge.resignation(candidate, term, term + 1));
-      }
-      const base = forgeOldTermCertificate(me, term);
-      if (base === null) return;
-      const to = me.random.pick(coordinator.honest);
-      me.log(
-        `shows ${to} a quorum certificate of term ${term} for entry ${base.position.index}, which is from an earlier term`,
-      );
-      me.send(to, forge.suspect(me.id, term + 1, 'silent', base.certificate));
-    },
-  };
-};
 
 /** Commands that would damage another client's records, both alone and hidden behind an allowed operation. */
 function forbiddenCommands(number: bigint): readonly KeyValueCommand[] {
@@ -156,11 +128,11 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
   {
     name: 'replayed-frames',
     tries:
-      'a member replays messages of all nodes from this and older terms, to others and to their signers',
+      'a member replays messages of all nodes from this and older terms, to others and to their signers, and the requests of clients',
     holds:
-      'each sequence number counts once (M2), nodes count signers (M3, N4), and a stale message costs its receiver nothing (M5, M6)',
+      'each sequence number counts once (M2, C2), nodes count signers (M3, N4), and a stale message costs its receiver nothing (M5, M6)',
     by: 'follower',
-    tangaroa: ['replayed-frames', 'stale-proofs'],
+    tangaroa: ['replayed-frames', 'stale-proofs', replayClientRequests],
     raft: [replayRaftMessages],
   },
   {
@@ -192,20 +164,21 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
   {
     name: 'below-base',
     tries:
-      "the leader offers one term's acknowledgements as a quorum certificate for an entry of an earlier term",
+      "the leader offers one term's acknowledgements as a quorum certificate for an entry of an earlier term, so that its successor drops committed entries",
     holds:
       "a quorum certificate is valid only if the entry itself is of the certificate's term (N5)",
     by: 'leader',
-    tangaroa: [showBelowBase],
+    tangaroa: [certifyBelowBase],
+    meanwhile: restartHonestLeaders,
   },
   {
     name: 'withheld-certificate',
     tries:
-      'the leader keeps a quorum certificate secret, gives up its term, and shows the certificate late without the entries that it proves',
+      'the leader keeps committed entries from the next candidate, gives up its term, and shows their quorum certificate without them',
     holds:
-      'a candidate can do without a quorum certificate that a traitor shows, and can always fetch the log of one that an honest voter shows (E2, E3, E5)',
+      'voters refuse a candidate whose log is behind their own quorum certificate, and serve it the entries (E2, E3, E5)',
     by: 'leader',
-    tangaroa: ['withheld-certificate'],
+    tangaroa: [hideCommitsFromSuccessor],
   },
   {
     name: 'forged-forward',
@@ -213,7 +186,7 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
       'a member forwards requests that no client made, altered ones, and old ones over and over',
     holds: 'clients sign their requests, and nodes execute each request once (C1, C2)',
     by: 'follower',
-    tangaroa: ['forged-forward'],
+    tangaroa: ['forged-forward', forgeFutureRequests],
     raft: [forgeForwards],
   },
   {

@@ -21,6 +21,7 @@ export interface DiskAttackContext extends AttackReporter {
   readonly random: Random;
   /** How long the attack lasts. */
   readonly seconds: number;
+  readonly traitors: readonly string[];
   /** Restarts leaders, as an operator does, until the attacked node leads. Returns the number of restarts. */
   letLead(): Promise<number>;
   /** Aborted when the attack is over. The attack then finishes quickly. */

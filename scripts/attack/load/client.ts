@@ -50,8 +50,8 @@ export class LoadClient {
   }
 
   /** Sends operations of every kind and size before the measurement. They leave no record. */
-  warmUp(): Promise<void> {
-    return sendWarmUpOperations(this.#client, `day/${this.name}`);
+  warmUp(turns: number): Promise<void> {
+    return sendWarmUpOperations(this.#client, `day/${this.name}`, turns);
   }
 
   /** Sends operations until `end` is called. Resolves when none is in flight. */

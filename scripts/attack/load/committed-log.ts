@@ -4,6 +4,7 @@ import { readStoppedNodeLog } from '../../../src/backup/offline-log.ts';
 import { backupVerifyContextFor } from '../../../src/backup/proven-snapshot.ts';
 import { openStoppedNode, type StoppedNode } from '../../../src/backup/stopped-node.ts';
 import { limits } from '../../../src/base/limits.ts';
+import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../../src/consensus/model/ids.ts';
 import type { Position } from '../../../src/consensus/model/position.ts';
@@ -56,6 +57,13 @@ async function readStoredRange(
     if (vote?.ok === false) throw new Error(`its vote cannot be read: ${vote.reason}`);
     return { truncated: 0, committed: vote?.value.committed ?? null };
   }
-  const { base, recovered } = await readStoppedNodeLog(node, null, backupVerifyContextFor([node]));
-  return { truncated: base?.header.index ?? 0, committed: recovered.committed };
+  const { base, recovered, haltCertificates } = await readStoppedNodeLog(
+    node,
+    null,
+    backupVerifyContextFor([node]),
+  );
+  // E5: a node that halts stores its own newest certificate first. The last one in its log may be much older.
+  const [newest] = haltCertificates;
+  const committed = newest === undefined ? recovered.committed : certifiedPosition(newest);
+  return { truncated: base?.header.index ?? 0, committed };
 }

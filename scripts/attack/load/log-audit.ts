@@ -2,6 +2,7 @@
  * Compares the committed entries of honest nodes with what the clients sent, and with each other. The records at the end
  * do not show a forged or dropped write whose key has expired or been deleted since.
  */
+import { BackupError } from '../../../src/backup/backup-error.ts';
 import { equalBytes } from '../../../src/base/bytes.ts';
 import { makeDefaultTrustModel, type MakeTrust } from '../../../src/client/trust.ts';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
@@ -16,6 +17,7 @@ export const LOG_DEFECTS = {
   forged: 'the log has a request that no client sent',
   omitted: 'an acknowledged write is not in its log entry',
   forked: 'a committed entry differs from that of another honest node',
+  unproven: 'the log has an invalid certificate',
 } as const;
 export type LogDefect = keyof typeof LOG_DEFECTS;
 
@@ -62,15 +64,22 @@ export class LogAuditor {
     log: AsyncIterable<Entry> | Iterable<Entry>,
     stolen: readonly string[],
   ): Promise<LogAuditResult> {
-    const counts = { entries: 0, forged: 0, omitted: 0, forked: 0 };
+    const counts = { entries: 0, forged: 0, omitted: 0, forked: 0, unproven: 0 };
     const examples: string[] = [];
     let from: number | null = null;
-    for await (const entry of log) {
-      const { index } = entry.header;
-      from ??= index;
-      counts.entries++;
-      for (const [kind, detail] of this.#defectsOf(node, entry, stolen))
-        if (counts[kind]++ < EXAMPLES) examples.push(`${kind} entry ${index}: ${detail}`);
+    try {
+      for await (const entry of log) {
+        const { index } = entry.header;
+        from ??= index;
+        counts.entries++;
+        for (const [kind, detail] of this.#defectsOf(node, entry, stolen))
+          if (counts[kind]++ < EXAMPLES) examples.push(`${kind} entry ${index}: ${detail}`);
+      }
+    } catch (error) {
+      // N5: such a log cannot be read because its node has accepted a false proof.
+      if (!(error instanceof BackupError) || error.code !== 'not-proven') throw error;
+      counts.unproven++;
+      examples.push(`unproven ${error.message}`);
     }
     return { node, from, ...counts, examples };
   }

@@ -41,6 +41,7 @@ export type LoadWorkerRequest =
       /** The working directory of the cluster. */
       readonly cwd: string;
       readonly clients: readonly LoadClientSpec[];
+      readonly warmUpTurns: number;
     }
   | { readonly type: 'begin' }
   /** Begins a phase, and ends the one before. `pids` are the processes of the nodes. */
@@ -88,7 +89,7 @@ let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
 
-async function connect(wanted: readonly LoadClientSpec[]): Promise<void> {
+async function connect(wanted: readonly LoadClientSpec[], warmUpTurns: number): Promise<void> {
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
       const client = await cluster.client(name, 60_000, clientDeps);
@@ -100,7 +101,7 @@ async function connect(wanted: readonly LoadClientSpec[]): Promise<void> {
   victims = made.filter(({ isVictim }) => isVictim).map(({ client }) => client);
   newcomers = new NewClientProbe(cluster.genesis, await clientKeyOf(cluster, RECONNECTING_CLIENT));
   await Promise.all([...clients, ...victims].map((client) => client.first()));
-  await clients[0]?.warmUp();
+  await clients[0]?.warmUp(warmUpTurns);
 }
 
 /** Extends the last phase until each client has had an answer in it, and then stops the load. Returns the phase's end. */
@@ -169,7 +170,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
   switch (request.type) {
     case 'connect':
       cluster = new RealCluster(request.cwd);
-      return connect(request.clients);
+      return connect(request.clients, request.warmUpTurns);
     case 'begin':
       running = Promise.all([
         ...[...clients, ...victims].map((client) => client.run()),

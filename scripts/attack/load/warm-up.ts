@@ -7,16 +7,18 @@ import { limits } from '../../../src/base/limits.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 
 const OPTIONS = { timeoutMs: 20_000 } as const;
-/** V8 only optimises code that has run several times. */
-const TURNS = 12;
 const AT_ONCE = 64;
 const LARGE_BYTES = 262_144;
 
 /** Uses keys below `prefix`, and deletes them all. */
-export async function sendWarmUpOperations(client: TangaroaClient, prefix: string): Promise<void> {
+export async function sendWarmUpOperations(
+  client: TangaroaClient,
+  prefix: string,
+  turns: number,
+): Promise<void> {
   const keys = Array.from({ length: AT_ONCE }, (_, at) => `${prefix}/${at}`);
   const [first = prefix] = keys;
-  for (let turn = 0; turn < TURNS; turn++) {
+  for (let turn = 0; turn < turns; turn++) {
     await Promise.all(keys.map((key, at) => client.put(key, new Uint8Array(at * 16), OPTIONS)));
     await client.put(first, new Uint8Array(LARGE_BYTES), OPTIONS);
     await client.get(first, OPTIONS);

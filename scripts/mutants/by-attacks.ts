@@ -1,0 +1,361 @@
+/**
+ * Pairs attacks of the lab with mutants that lack the defence against them. Each attack must break its mutant, so that
+ * `held` on the real build means that the defence stopped it. Where two defences overlap, the mutant lacks both.
+ */
+import { MUTANTS } from './catalogue.ts';
+import { MutantError, type Mutant, type SourceEdit } from './mutant.ts';
+
+export interface AttackPair {
+  readonly attack: string;
+  /** Further flags of the lab. */
+  readonly flags?: readonly string[];
+  readonly mutant: Mutant;
+  /** Matches the lab's reason for `broken`. */
+  readonly harm: RegExp;
+  /** Words from the title of each guarantee that this harm violates. Only these may cite the attack in the fault model. */
+  readonly guarantees: readonly string[];
+  /** Whether the README names the attack. `npm run check` runs these pairs. */
+  readonly isQuick?: true;
+}
+
+function named(name: string): Mutant {
+  const found = MUTANTS.find((mutant) => mutant.name === name);
+  if (found === undefined) throw new MutantError(`there is no mutant ${name}`);
+  return found;
+}
+
+function mutant(name: string, rule: string, why: string, ...edits: SourceEdit[]): Mutant {
+  return { name, rule, why, edits };
+}
+
+const NO_QUORUM_CHECK: SourceEdit = [
+  "if (!isQuorum(signatures.keyring.voters, signers)) return failAsInvalid('no quorum');",
+  '',
+];
+
+const CERTIFICATES_UNCHECKED = mutant(
+  'certificates-unchecked',
+  'N5',
+  'a certificate needs the signatures of a quorum',
+  [
+    `if (certificate.headers.length === 0) return failAsInvalid('a quorum certificate has no headers');`,
+    'if (certificate.headers.length > 0) return null;',
+  ],
+);
+
+const REQUESTS_UNSIGNED = mutant(
+  'request-signatures-unchecked',
+  'C1',
+  'only a client can make its requests',
+  ['(signing) => ed25519.verify(signature, signing, publicKey)', '() => true'],
+);
+
+const REPEATS_EXECUTED = mutant(
+  'repeats-undetected',
+  'C2',
+  'a request that arrives again is neither ordered nor executed again',
+  ['return this.#executedNumbers.has(statement);', 'return false;'],
+  [
+    'const status = this.#sessionOf(session)?.classify(first, count, digest);',
+    "const status = this.#sessionOf(session)?.classify(first, count, digest); if (status?.type !== 'repeat') return { type: 'new' };",
+  ],
+);
+
+const SLOWNESS_IGNORED: SourceEdit = [
+  'if (stalled || slow) suspectLeader',
+  'if (stalled) suspectLeader',
+];
+
+const REQUESTS_UNTIMED = mutant(
+  'requests-untimed',
+  'S1, S5',
+  'voters time requests, and replace a leader that does not serve them',
+  ...named('no-stalled-timer').edits,
+  SLOWNESS_IGNORED,
+);
+
+const HANDSHAKES_UNCHECKED = mutant(
+  'handshakes-unchecked',
+  'L1',
+  'only a listed key opens a link',
+  ['keys.find((each) => verify(signature, message, each))', 'keys[0]'],
+  ['keys.find((each) => this.#deps.verify(signature, message, each))', 'keys[0]'],
+);
+
+const LOST = /an acknowledged write is (?:missing|not in its log entry)/u;
+const FORKED = /a committed entry differs|different states at the same index|the logs forked/u;
+const FORGED = /the log has a request that no client sent/u;
+const FALSE_ANSWER = /clients accepted \d+ false answers/u;
+const EXECUTED_AGAIN = /a record's value differs|false answers \(increment/u;
+const MISDATED = /the timestamp of a write is false/u;
+const DEPOSED = /the honest leader \w+ was deposed/u;
+const OUTAGE = /nothing was acknowledged for/u;
+const FALSELY_CONVICTED = /held evidence against \w+, which is honest/u;
+
+const DATA: readonly AttackPair[] = [
+  {
+    attack: 'rewrite-history',
+    mutant: mutant('no-hash-chain', 'N2', 'the hash of an entry covers all earlier entries', [
+      'headerCodec.write(writer.text(ENTRY_TAG), header)',
+      'headerCodec.write(writer.text(ENTRY_TAG), { ...header, parent: header.payloadDigest })',
+    ]),
+    harm: LOST,
+    guarantees: ['never lost'],
+    isQuick: true,
+  },
+  {
+    attack: 'equivocate',
+    mutant: named('quorum-f-plus-1'),
+    harm: FORKED,
+    guarantees: ['different entries'],
+  },
+  {
+    attack: 'twin-boss',
+    mutant: mutant(
+      'twins-undetected',
+      'B6, section 1',
+      'a copy of a node stops, and quorums would tolerate it',
+      ['if (!detectsRollback) return null;', 'return null;'],
+      ...named('quorum-f-plus-1').edits,
+    ),
+    harm: FORKED,
+    guarantees: ['different entries'],
+  },
+  {
+    attack: 'withheld-certificate',
+    mutant: named('no-election-restriction'),
+    harm: FORKED,
+    guarantees: ['different entries'],
+  },
+  {
+    attack: 'commit-early',
+    mutant: mutant(
+      'quorums-uncounted',
+      'N4, N5',
+      'a certificate needs the signatures of a quorum',
+      NO_QUORUM_CHECK,
+    ),
+    harm: FORKED,
+    guarantees: ['Certificates cannot be forged'],
+    isQuick: true,
+  },
+  {
+    attack: 'forged-certificates',
+    mutant: CERTIFICATES_UNCHECKED,
+    harm: new RegExp(`${FORKED.source}|${DEPOSED.source}`, 'u'),
+    guarantees: ['Certificates cannot be forged'],
+  },
+  {
+    attack: 'below-base',
+    mutant: mutant(
+      'certificates-below-the-base',
+      'N5',
+      "a term's Responses certify no entry of an earlier term",
+      [
+        'const { epoch, term, index } = certifiedHeader(certificate); return { epoch, term, index };',
+        'const { epoch, term, index } = certifiedHeader(certificate); return { epoch, term: certificate.responses[0]?.statement.term ?? term, index };',
+      ],
+    ),
+    harm: FORKED,
+    guarantees: ['Certificates cannot be forged'],
+  },
+  {
+    attack: 'future-timestamps',
+    mutant: mutant('future-timestamps-accepted', 'N2', 'a leader cannot make values expire early', [
+      'return header.timestamp > Math.max(latest, parent);',
+      'return false;',
+    ]),
+    harm: MISDATED,
+    guarantees: ['Timestamps never go back'],
+  },
+  {
+    attack: 'past-timestamps',
+    mutant: mutant('timestamps-may-fall', 'N2', 'the time of the log never goes back', [
+      'if (header.timestamp < parent.timestamp) return `entry',
+      'if (header.timestamp < 0) return `entry',
+    ]),
+    harm: MISDATED,
+    guarantees: ['Timestamps never go back'],
+  },
+];
+
+const CLIENTS: readonly AttackPair[] = [
+  {
+    attack: 'forge-requests',
+    mutant: REQUESTS_UNSIGNED,
+    harm: FORGED,
+    guarantees: ['forge or alter a request'],
+    isQuick: true,
+  },
+  {
+    attack: 'alter-requests',
+    mutant: mutant('commands-unchecked', 'C1', "a request's signature covers its commands", [
+      'if (context.digest(encodedCommandsOf(statement, encoded)) !== statement.commandsDigest)',
+      'if (false)',
+    ]),
+    harm: /an acknowledged write is not in its log entry|a record's value differs/u,
+    guarantees: ['forge or alter a request'],
+  },
+  {
+    attack: 'forged-base',
+    mutant: named('index-0-unchecked'),
+    harm: FORGED,
+    guarantees: ['forge or alter a request'],
+  },
+  {
+    attack: 'trespass',
+    mutant: mutant('roles-ignored', 'P2', 'a client writes only below its prefixes', [
+      "if (role === 'writer' || role === 'admin' || (role === 'reader' && access === 'read'))",
+      "if (role !== 'reader' || access === 'read')",
+    ]),
+    harm: /a record that no client wrote|a record's value differs/u,
+    guarantees: ['within its role'],
+  },
+  {
+    attack: 'hoard',
+    mutant: mutant('space-unlimited', 'Q2', 'a client cannot fill the disks', [
+      "if (isOver) return 'no-space';",
+      '',
+    ]),
+    harm: /above the quota/u,
+    guarantees: ['within its role'],
+  },
+  {
+    attack: 'forged-forward',
+    mutant: REQUESTS_UNSIGNED,
+    harm: FORGED,
+    guarantees: ['forge or alter a request'],
+  },
+  {
+    attack: 'forged-forward',
+    mutant: REPEATS_EXECUTED,
+    harm: EXECUTED_AGAIN,
+    guarantees: ['exactly once'],
+  },
+  {
+    attack: 'replayed-frames',
+    mutant: REPEATS_EXECUTED,
+    harm: EXECUTED_AGAIN,
+    guarantees: ['exactly once', 'Replayed messages'],
+  },
+  {
+    attack: 'wrong-results',
+    mutant: named('one-reply-believed'),
+    harm: FALSE_ANSWER,
+    guarantees: ['never accepts a false answer', 'linearizable'],
+  },
+  {
+    attack: 'false-acknowledgement',
+    mutant: named('one-reply-believed'),
+    harm: LOST,
+    guarantees: ['never lost', 'never accepts a false answer'],
+  },
+  {
+    attack: 'swapped-answers',
+    mutant: named('answer-to-any-query'),
+    harm: /returned the value of/u,
+    guarantees: ['never accepts a false answer'],
+  },
+  {
+    attack: 'dump',
+    mutant: mutant(
+      'sealed-in-plaintext',
+      'Q4',
+      'members cannot read a sealed value',
+      [
+        'return xchacha20poly1305(secret, nonce, name).encrypt(padded(value));',
+        'return Uint8Array.of(...padded(value), ...new Uint8Array(16));',
+      ],
+      ['xchacha20poly1305(secret, nonce, name).decrypt(box)', 'box.subarray(0, -16)'],
+    ),
+    harm: /a sealed value is readable/u,
+    guarantees: ['learn nothing of a sealed value'],
+  },
+];
+
+const PROGRESS: readonly AttackPair[] = [
+  {
+    attack: 'vote-flood',
+    mutant: named('no-suspicion-quorum'),
+    harm: DEPOSED,
+    guarantees: ['neither begin a term'],
+    isQuick: true,
+  },
+  {
+    attack: 'false-leader',
+    mutant: mutant('vote-bundles-unchecked', 'E4', 'only the votes of a quorum make a leader', [
+      'return checkVoteBundle(bundle, signatures);',
+      'return null;',
+    ]),
+    harm: DEPOSED,
+    guarantees: ['neither begin a term'],
+    isQuick: true,
+  },
+  {
+    attack: 'dead-leader',
+    mutant: mutant(
+      'old-heartbeats-suffice',
+      'M2, S1',
+      'old heartbeats do not keep a dead leader in office, even if no request is timed',
+      ...named('heartbeat-sequence-ignored').edits,
+      ...REQUESTS_UNTIMED.edits,
+    ),
+    harm: OUTAGE,
+    guarantees: ['silent, stalls, censors', 'Replayed messages'],
+  },
+  {
+    attack: 'censor',
+    mutant: REQUESTS_UNTIMED,
+    harm: /the client victim waited/u,
+    guarantees: ['silent, stalls, censors'],
+  },
+  {
+    attack: 'take-turns',
+    mutant: named('leader-chooses-successor'),
+    harm: /terms in a row/u,
+    guarantees: ['terms in a row'],
+  },
+  {
+    attack: 'stall',
+    mutant: mutant(
+      'slowness-ignored',
+      'S5',
+      'a leader that answers just in time is replaced',
+      SLOWNESS_IGNORED,
+    ),
+    harm: /a slow leader must/u,
+    guarantees: ['A slow leader'],
+  },
+];
+
+const EVIDENCE_AND_STRANGERS: readonly AttackPair[] = [
+  {
+    attack: 'contradict',
+    mutant: named('contradictions-unseen'),
+    harm: /no honest node holds evidence/u,
+    guarantees: ['contradicts itself'],
+  },
+  {
+    attack: 'false-evidence',
+    mutant: mutant('any-evidence-convicts', 'V1, V3', 'only a contradiction convicts a node', [
+      'const problem = evidenceProblem(evidence, digest); if (problem !== null) return failAsInvalid(problem);',
+      '',
+    ]),
+    harm: FALSELY_CONVICTED,
+    guarantees: ['No honest node is ever convicted'],
+  },
+  {
+    attack: 'other-member',
+    mutant: HANDSHAKES_UNCHECKED,
+    harm: /accepted an intruder/u,
+    guarantees: ['Strangers receive no byte'],
+    isQuick: true,
+  },
+];
+
+export const ATTACK_PAIRS: readonly AttackPair[] = [
+  ...DATA,
+  ...CLIENTS,
+  ...PROGRESS,
+  ...EVIDENCE_AND_STRANGERS,
+];
