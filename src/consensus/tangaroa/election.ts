@@ -17,7 +17,6 @@ import { becomeLeader } from './leader.ts';
 import type { TangaroaState } from './state.ts';
 import { emitLogEffect, emitSendEffect } from '../core-state.ts';
 import { electionBaseKey } from './term.ts';
-import { fetchFromRefusingVoter } from './fetch.ts';
 
 /**
  * E2, E3: asks for votes. The base is the highest known certificate whose entries the candidate holds. The candidate
@@ -170,5 +169,4 @@ export function onVoteRefusal(
   if (base.rank.epoch !== s.epoch || base.rank.term >= s.term) return;
   if (compareCertificateRanks(base.rank, role.base.rank) <= 0) return;
   role.refusals.set(signed.signer, base);
-  fetchFromRefusingVoter(s, signed.signer, base.position);
 }

@@ -12,7 +12,7 @@ import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
-import { highestValueOfBlockingSet, blockingSetSize } from '../model/quorum.ts';
+import { highestValueOfBlockingSet } from '../model/quorum.ts';
 import type { AppendEntriesStatement, Signed } from '../model/statement.ts';
 import type { Verified } from '../model/verified.ts';
 import { storeEntries, uncertifiedIndexLimit, recordLeaderHeadIfStored } from './accept.ts';
@@ -151,23 +151,6 @@ export function fetchMissingEntries(s: TangaroaState): void {
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
-/**
- * E3: asks a voter for the log that its refusal names, even while another fetch is under way. Otherwise faulty voters
- * could refuse first, and let their turns outlast the term. Of f+1 voters that name one position, one is honest.
- */
-export function fetchFromRefusingVoter(s: TangaroaState, peer: NodeId, head: Position): void {
-  if (s.role.type !== 'candidate' || s.fetching.turns === null) return;
-  if (head.index <= s.chain.committed.index || s.chain.holds(head)) return;
-  const refusals = [...s.role.refusals.values()].filter(
-    ({ position }) => position.hash === head.hash,
-  );
-  if (refusals.length > blockingSetSize(s.configuration.voters.length)) return;
-  const target: FetchTarget = { head, peer, proof: 'certificate' };
-  s.fetching.asked.set(peer, keyOf(target, peer));
-  const body = { from: firstMissing(s, target, 'commit index'), head };
-  emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
-}
-
 /** F1: whether the peer leads, and committed entries still queue on its link. An answer then queues behind them. */
 function isBackloggedLeader(s: TangaroaState, peer: NodeId): boolean {
   return peer === designatedLeader(s, s.term) && s.leader.freshIndex < knownCommitIndex(s);
@@ -202,6 +185,16 @@ function nextStart({ fetching: { asked, starts } }: TangaroaState, peer: NodeId)
 /** Records where the next fetch from this peer starts. `next` is a position if the peer's answer was useful. */
 function setNextStart({ fetching }: TangaroaState, peer: NodeId, next: EntryFetchStart): void {
   fetching.starts.set(fetching.asked.get(peer) ?? '', next);
+}
+
+/**
+ * F3: lets all peers continue at `next`, so that no turn repeats what another has brought. The awaited peer keeps its
+ * start, because otherwise a peer that overtakes its answer could end its turn (F6).
+ */
+function setOtherStarts({ fetching }: TangaroaState, next: Position): void {
+  const peer = fetching.turns?.awaited ?? null;
+  const awaited = peer === null ? undefined : fetching.asked.get(peer);
+  for (const key of fetching.starts.keys()) if (key !== awaited) fetching.starts.set(key, next);
 }
 
 /**
@@ -315,7 +308,9 @@ export function onFetchedEntries(
   }
   // F3: skips the further entries of this answer's chain that other peers have served.
   const held = body.headers.map(parentPosition).findLast((position) => s.chain.holds(position));
-  setNextStart(s, from, held ?? positionOf(last));
+  const next = held ?? positionOf(last);
+  setNextStart(s, from, next);
+  if (leadsToAllProven(s, body)) setOtherStarts(s, next);
   if (leader !== null) recordLeaderHeadIfStored(s, leader);
   // E7: a term can have two competing chains, so a commit certificate for a higher index may belong to the other chain,
   // and prove nothing about these entries. They commit only if a chain of hashes links them to the certified entry.
@@ -335,6 +330,14 @@ export function onFetchedEntries(
     ({ index }) => index > linked.header.index && index < end,
   );
   addPendingCommit(s, { position: positionOf(linked), certificate, headers });
+}
+
+/** F3: whether the answer lies on the chain to every missing position that a quorum has accepted. */
+function leadsToAllProven(s: TangaroaState, body: FetchedEntriesBody): boolean {
+  const missing = provenPositions(s).filter((position) => !s.chain.holds(position));
+  if (missing.length === 0) return false;
+  const hashes = new Set(hashedHeadersIn(body, s.deps.digest).map(({ hash }) => hash));
+  return missing.every(({ hash }) => hashes.has(hash));
 }
 
 /** The leader's statement in an answer, if it is of this term. */

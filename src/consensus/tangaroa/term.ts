@@ -15,7 +15,6 @@ import {
 import type { NodeStatement, Signed, VoteStatement } from '../model/statement.ts';
 import { isWithinPeerRateLimit, chargePeerRateLimit } from './peer-rate-limit.ts';
 import {
-  dropUnneededEntries,
   TermState,
   oldestPendingSinceMs,
   type PositionWrites,
@@ -152,7 +151,6 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   s.proof = proof;
   s.lock = s.best;
   Object.assign(s, new TermState(s));
-  dropUnneededEntries(s);
   s.chain.follow(s.chain.committed);
   persistNewTerm(s);
   // S4: a former leader forgets the requests that other voters forwarded to it.

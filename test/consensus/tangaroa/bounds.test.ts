@@ -230,9 +230,68 @@ test.each(['writes', 'hangs'])(
     p.shows(4, p.certificate('commit', certified.slice(-1)));
     if (disk === 'writes') expect(p.self.disk.entries.size).toBeLessThan(3 * length);
     p.serves({ entries: certified });
-    const { state } = p.self.core as unknown as { state: { chain: EntryTree } };
-    expect(state.chain.sizes.held).toBeLessThan(4 * length);
+    expect(heldEntries(p)).toBeLessThan(4 * length);
     p.sync(2);
     expect(p.status.committed).toEqual(positionOf(certified.at(-1)!));
   },
 );
+
+function heldEntries(p: ScriptedPeers): number {
+  return (p.self.core as unknown as { state: { chain: EntryTree } }).state.chain.sizes.held;
+}
+
+test('D5: the chains that a leader serves for its earlier terms replace each other', () => {
+  const p = new ScriptedPeers(3);
+  p.enters(17);
+  for (const term of [1, 5, 9, 13]) {
+    const entries = p.chain(term, 20);
+    const opening = p.termEntry(17, entries.at(-1));
+    const { signed } = p.append(1, 17, [opening]);
+    p.heartbeats(opening);
+    p.serves({ entries, headers: [opening.header], leader: signed }, 1);
+  }
+  expect(heldEntries(p)).toBeLessThanOrEqual(2 * 20);
+});
+
+/** Only n1 wins its terms. Its entries are from the future, so n3 stores 20 in each term, but accepts none. */
+function afterFailedTerms(): ScriptedPeers {
+  const p = new ScriptedPeers(3);
+  for (let term = 1; term <= 13; term++) {
+    if (term > 1) p.enters(term);
+    if (p.leaderOf(term) !== 'n1') continue;
+    const content = { kind: 'term', bundle: p.bundle(term) } as const;
+    p.appends(p.above([p.entry(p.genesis, term, content, p.now.wallMs + 3_600_000)], 20));
+  }
+  return p;
+}
+
+test('D5: the chains of failed terms do not add up, nor return at a restart', () => {
+  const p = afterFailedTerms();
+  expect(heldEntries(p)).toBe(20);
+  p.restart(3);
+  expect(heldEntries(p)).toBe(20);
+});
+
+test('D5: after failed terms, the next leader fits even while the disk hangs', () => {
+  const p = afterFailedTerms();
+  p.hold(3);
+  p.enters(14);
+  const base = p.chain(13, 10);
+  const own = p.above([p.termEntry(14, base.at(-1), p.baseOn(base.at(-1)!))], 5);
+  p.appends(own);
+  p.serves({ entries: base, headers: own.map(({ header }) => header) });
+  p.sync(3);
+  expect(p.status.accepted).toEqual(positionOf(own.at(-1)!));
+});
+
+test('E5: a failed term drops nothing that the node has fetched', () => {
+  const p = new ScriptedPeers(4);
+  const base = p.chain(1, 10);
+  const opening = p.termEntry(2, base.at(-1), p.baseOn(base.at(-1)!));
+  p.enters(2);
+  p.appends([opening]);
+  const headers = [...base.slice(6), opening].map(({ header }) => header);
+  p.serves({ entries: base.slice(0, 6), headers });
+  p.enters(3);
+  expect(heldEntries(p)).toBe(6);
+});

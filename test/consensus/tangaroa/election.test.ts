@@ -328,13 +328,13 @@ test('E7: with two vote bundles, the entry that opens the term may lie above the
   expect(p.status).toMatchObject({ term: 3, accepted: positionOf(first) });
 });
 
-test('E3: a candidate fetches from f+1 refusing voters at once, so silent ones cannot use up its term', () => {
+test('E3, F2: a candidate fetches from one refusing voter at a time, so that its gap crosses its link once', () => {
   const p = new ScriptedPeers(2, 7);
   const entries = p.chain(1, 2);
   const certificate = p.certificate('prepare', entries.slice(-1));
   p.enters(2);
   for (const voter of [1, 3, 4, 5]) p.refuses(voter, 2, certificate);
-  expect(p.sentTo('fetch-entries')).toEqual(['n1', 'n3', 'n4']);
-  p.serves({ entries }, 4);
+  expect(p.sentTo('fetch-entries')).toEqual(['n1']);
+  p.serves({ entries });
   expect(p.sent('request-vote').at(-1)?.certificate).toBe(certificate);
 });

@@ -186,3 +186,42 @@ test('F4, M6: unrequested Entries are verified only if they bring something new,
     [right, answer({ entries: entries.slice(1, 3), leader })].map((one) => p.wants(one)),
   ).toEqual([false, false]);
 });
+
+/**
+ * A voter lacks the 96 entries below its leader's base. Each answer brings one, as with large entries. n1 is silent in its
+ * own turns. If it overtakes, it sends each entry just before the peer that was asked for it.
+ */
+function fetchBase(overtakes: boolean) {
+  const p = new ScriptedPeers(4);
+  const base = p.chain(1, 96);
+  const opening = p.termEntry(2, base.at(-1), p.baseOn(base.at(-1)!));
+  p.enters(2);
+  p.appends([opening]);
+  const served: number[] = [];
+  let tookMs = 0;
+  p.serving(
+    12_000,
+    (peer, from) => {
+      const [entry, ...above] = [...base, opening].filter(({ header }) => header.index >= from);
+      if (peer === 'n1' || entry === undefined) return null;
+      served.push(from);
+      const answer = { entries: [entry], headers: above.map(({ header }) => header) };
+      if (overtakes) p.serves(answer, 1);
+      return answer;
+    },
+    (ms) => {
+      if (ms % 100 === 0) p.heartbeats(opening);
+      if (p.status.accepted.hash !== opening.hash) tookMs = ms;
+    },
+  );
+  return { tookMs, repeated: served.length - new Set(served).size };
+}
+
+test('F3: all peers continue a chain that a quorum has accepted, so that few entries are fetched twice', () => {
+  // Each of the two honest peers begins its first turn at the node's own head.
+  expect(fetchBase(false).repeated).toBeLessThanOrEqual(1);
+});
+
+test('F3, F6: a peer that overtakes answers on that chain ends no turn of another', () => {
+  expect(fetchBase(true).tookMs).toBeLessThan(3 * fetchBase(false).tookMs + 3_000);
+});
