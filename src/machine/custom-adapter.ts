@@ -1,6 +1,6 @@
 /**
  * Adapts a custom state machine to `RawMachine`. An error that the state machine throws undoes the command and becomes
- * the command's result (A2). Only a disk error stops a node.
+ * the command's result (A2). Only an error of the database, or a failed allocation, stops a node.
  */
 import { limits } from '../base/limits.ts';
 import { isBasicClientRole } from '../base/role.ts';
@@ -21,6 +21,9 @@ import { withClientName, type RawContext, type RawMachine, type RawQueryContext 
 export type MachineErrorReporter = (code: 'command-failed' | 'late-access', error: Error) => void;
 
 type Answer = Bytes | void;
+
+const FAILED_CALL =
+  'the stack overflowed in a call of the state, or its key or value was detached: limit the depth of each recursion, and pass no array whose memory has grown or was transferred';
 
 class CustomMachineAdapter implements RawMachine {
   readonly raw = true;
@@ -58,9 +61,8 @@ class CustomMachineAdapter implements RawMachine {
         return queryContextOf(context).room;
       },
     };
-    const result = await this.#run(context, store, () =>
-      this.#machine.apply(new Uint8Array(body), own),
-    );
+    const copy = new Uint8Array(body);
+    const result = await this.#run(context, store, () => this.#machine.apply(copy, own));
     if (result.type !== 'answer') context.undo();
     return encodeCustomMachineResult(result);
   }
@@ -88,8 +90,9 @@ class CustomMachineAdapter implements RawMachine {
     if (machine.query === undefined) return encodeError('invalid-query');
     if (!isBasicClientRole(context.client.role)) return encodeError('forbidden');
     const reader = new CustomMachineStore(context, null, this.#onLate);
+    const copy = new Uint8Array(body);
     const result = await this.#run(context, reader, () =>
-      machine.query?.(new Uint8Array(body), reader, queryContextOf(context)),
+      machine.query?.(copy, reader, queryContextOf(context)),
     );
     if (result.type === 'error' && result.code === 'forbidden')
       this.#report('command-failed', new Error('a query only reads: write in apply'));
@@ -120,11 +123,7 @@ class CustomMachineAdapter implements RawMachine {
       const text = `a command took more than ${limits.commandStepsMax} steps, or read ${limits.commandReadBytesMax / 1_048_576} MiB: split it into smaller commands`;
       this.#report('command-failed', new Error(text));
     }
-    if (code === 'command-failed')
-      this.#report(
-        code,
-        new Error('the stack overflowed in a call of the state: limit the depth of each recursion'),
-      );
+    if (code === 'command-failed') this.#report(code, new Error(FAILED_CALL));
     if (code !== null) return errorResult(code);
     return failure === null ? { type: 'answer', bytes } : this.#resultOfError(failure.error);
   }

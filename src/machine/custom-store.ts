@@ -4,6 +4,7 @@
  */
 import { hasLoneSurrogate, prefixRange, utf8 } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import { isError } from '../base/text.ts';
 import type { Bytes, Row, Store } from './api.ts';
 import type { ResultCode } from './error-result.ts';
 import { ReadBudgetError, ReadBytesExceeded, type RawQueryContext, type RawStore } from './raw.ts';
@@ -32,7 +33,10 @@ function toKey(given: Bytes): Uint8Array {
   throw new RangeError(`a key of ${key.length} bytes, where ${limits.keyBytesMax} are allowed`);
 }
 
-class CommandAborted extends Error {}
+/** The store bounds all sizes, so its code throws no other RangeError. */
+function isFailedAllocation(error: unknown): boolean {
+  return isError(error) && error.name === 'RangeError' && !isStackOverflow(error);
+}
 
 /** The write methods of the store; null for a query. */
 type Writable = Pick<RawStore, 'put' | 'delete'> | null;
@@ -49,7 +53,7 @@ export class CustomMachineStore implements Store {
   /** A call that throws may have done half of its work. This is set in place, because the stack may be full. */
   #hasThrown = false;
   #abortCode: ResultCode | null = null;
-  #failure: { readonly error: unknown } | null = null;
+  #failedAllocation: { readonly error: unknown } | null = null;
 
   /** `onLate` is called if the state machine uses the store after its command has ended. Such a use has no effect. */
   constructor(context: RawQueryContext, writable: Writable, onLate: () => void) {
@@ -65,7 +69,7 @@ export class CustomMachineStore implements Store {
     if (!this.#step(1)) return null;
     const record = this.#access(() => this.#context.state.get(at));
     // The record is copied, so that the state machine cannot change the state by modifying the array.
-    return record === null ? null : new Uint8Array(record);
+    return record === null ? null : this.#copy(record);
   }
 
   scan(start: Bytes, end: Bytes | null = null): AsyncIterable<Row> {
@@ -95,11 +99,11 @@ export class CustomMachineStore implements Store {
   /**
    * Ends the command. Returns null, or the error that replaces its result.
    *
-   * @throws the error of the database, if there was one
+   * @throws RangeError if an allocation has failed. That must stop the node, because it would not fail at the others.
    */
   end(): ResultCode | null {
     this.#hasEnded = true;
-    if (this.#failure !== null) throw this.#failure.error;
+    if (this.#failedAllocation !== null) throw this.#failedAllocation.error;
     return this.#abortCode ?? (this.#hasThrown ? 'command-failed' : null);
   }
 
@@ -114,7 +118,12 @@ export class CustomMachineStore implements Store {
 
   #scan(start: Uint8Array, end: Uint8Array | null): AsyncIterable<Row> {
     // The scan begins only with its first row. By then, the state machine may have reused the arrays.
-    const rows = this.#rows(new Uint8Array(start), end && new Uint8Array(end));
+    const rows = this.#rows(this.#copy(start), end && this.#copy(end));
+    // A stream that ends early throws an error into its source. That only ends the scan, and is no error of the store.
+    rows.throw = async (error: unknown): Promise<never> => {
+      await rows.return();
+      throw error;
+    };
     this.#scans.push(rows);
     return rows;
   }
@@ -162,7 +171,7 @@ export class CustomMachineStore implements Store {
 
   #stop(code: ResultCode): never {
     this.#abortCode ??= code;
-    throw new CommandAborted(`the command is undone: ${code}`);
+    throw new Error(`the command is undone: ${code}`);
   }
 
   #access<T>(access: () => T): T {
@@ -174,11 +183,19 @@ export class CustomMachineStore implements Store {
     }
   }
 
-  /** An exceeded budget or stack aborts the command. Any other error of the store is one of the database. */
+  #copy(bytes: Uint8Array): Uint8Array {
+    try {
+      return new Uint8Array(bytes);
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  /** A2: `ScanSequencer` records the errors of the database, where it is called. */
   #fail(error: unknown): never {
     if (error instanceof ReadBytesExceeded) this.#stop(error.code);
     if (error instanceof ReadBudgetError) this.#stop(this.#starvedCode);
-    if (!(error instanceof CommandAborted) && !isStackOverflow(error)) this.#failure ??= { error };
+    if (isFailedAllocation(error)) this.#failedAllocation ??= { error };
     throw error;
   }
 }

@@ -49,7 +49,11 @@ export class MachineRecordStore implements RawStore {
   #read(item: Uint8Array): Uint8Array | null {
     this.#budget.countBytes(0);
     this.#budget.countKey(item);
-    const record = this.#execution.state.getSync(item) ?? null;
+    const { sequencer } = this;
+    const { state } = this.#execution;
+    const stored =
+      sequencer === null ? state.getSync(item) : sequencer.callDatabase(() => state.getSync(item));
+    const record = stored ?? null;
     this.#budget.countBytes(record?.length ?? 0);
     return record;
   }

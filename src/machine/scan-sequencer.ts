@@ -10,7 +10,7 @@
 import type { DatabaseIterator } from './database.ts';
 import type { DatabaseRow } from './merge.ts';
 import { PREFETCH_ROWS, type PrefetchedScan } from './scan-prefetcher.ts';
-import { requireFreeStack } from './stack.ts';
+import { isStackOverflow, requireFreeStack } from './stack.ts';
 
 /**
  * A page ends with the row that exceeds this size. Results depend on it, so it must never change. LevelDB's batches
@@ -81,7 +81,7 @@ class PageReader {
 
 type Answer = Uint8Array | Promise<Uint8Array>;
 
-/** Sequences the scans of one command or query. */
+/** Sequences the scans of one command or query, and records the errors of the database (A2). */
 export class ScanSequencer {
   readonly #scans: PageReader[] = [];
   /** Resolves when all operations so far have had their turn. */
@@ -97,13 +97,27 @@ export class ScanSequencer {
   run(command: () => Answer): Answer {
     try {
       const answer = command();
-      if ('then' in answer || this.#scans.length > 0) return this.#endAfter(() => answer);
+      if ('then' in answer || this.#needsCleanup) return this.#endAfter(() => answer);
       this.#hasEnded = true;
       return answer;
     } catch (error) {
       return this.#endAfter(() => {
         throw error;
       });
+    }
+  }
+
+  get #needsCleanup(): boolean {
+    return this.#scans.length > 0 || this.#failure !== null;
+  }
+
+  /** A2: an error of `call` stops the node when the command ends. So `call` must not use the state machine's arrays. */
+  callDatabase<T>(call: () => T): T {
+    try {
+      return call();
+    } catch (error) {
+      if (!isStackOverflow(error)) this.#failure ??= { error };
+      throw error;
     }
   }
 
@@ -114,7 +128,7 @@ export class ScanSequencer {
   open(begin: () => PrefetchedScan): PrefetchedScan {
     if (this.#hasEnded) return { iterator: { nextv: never, close: never }, first: never() };
     requireFreeStack();
-    const pages = new PageReader(begin());
+    const pages = new PageReader(this.callDatabase(begin));
     this.#scans.push(pages);
     const iterator: DatabaseIterator = {
       nextv: (size) => {
@@ -152,7 +166,7 @@ export class ScanSequencer {
       return await outcome();
     } finally {
       this.#hasEnded = true;
-      if (this.#scans.length > 0) await this.#closeAll();
+      if (this.#needsCleanup) await this.#closeAll();
     }
   }
 

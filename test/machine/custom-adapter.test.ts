@@ -1,4 +1,5 @@
 /** Tests users' state machines: their exceptions, their limits, and what they see. */
+import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -340,6 +341,93 @@ test('A2: a stack overflow in the database undoes its command, even if the state
   });
   expect(await rig.run(['deep', 'all'])).toEqual(['command-failed', '']);
   expect(rig.reported).toEqual([expect.stringContaining('the stack overflowed')]);
+});
+
+test('A2: a stream that ends a scan early only ends that scan', async () => {
+  const rig = await Rig.of({
+    fill: ({ state }) => {
+      for (let at = 100; at < 200; at++) state.put(`${at}`, 'v');
+    },
+    take: async (context) => {
+      const first = await Readable.from(context.state.scan('')).take(3).toArray();
+      return `${first.length} of ${(await all(context)).split(',').length}`;
+    },
+  });
+  expect(await rig.run(['fill', 'take'])).toEqual(['', '3 of 100']);
+});
+
+test.for<[string, (state: Context['state'], detached: Uint8Array) => unknown]>([
+  ['the key of a get', (state, detached) => state.get(detached)],
+  ['the key of a put', (state, detached) => state.put(detached, 'v')],
+  ['a value', (state, detached) => state.put('b', detached)],
+  ['the key of a delete', (state, detached) => state.delete(detached)],
+  ['the start of a scan', (state, detached) => state.scan(detached)],
+  ['an answer', (_, detached) => detached],
+])('A2: a detached array as %s fails only its command', async ([, use]) => {
+  const detached = new Uint8Array(8);
+  structuredClone(detached.buffer, { transfer: [detached.buffer] });
+  const misuse = ({ state }: Context): unknown => {
+    state.put('a', '1');
+    return use(state, detached);
+  };
+  const rig = await Rig.of({ all, misuse });
+  expect(await rig.run(['misuse', 'all'])).toEqual(['command-failed', '']);
+});
+
+test.for(['getSync', 'iterator'] as const)(
+  "A2: an error of the database's %s stops the node, even if the state machine catches it",
+  async (method) => {
+    const error = new Error('IO error');
+    const rig: Rig = await Rig.of({
+      read: async (context) => {
+        vi.spyOn(rig.database, method).mockImplementationOnce(() => {
+          throw error;
+        });
+        await Promise.resolve()
+          .then(() => (method === 'getSync' ? context.state.get('a') : all(context)))
+          .catch(() => undefined);
+      },
+    });
+    await expect(rig.run(['read'])).rejects.toBe(error);
+  },
+);
+
+test.for<[string, (state: Context['state']) => unknown]>([
+  ['get', (state) => state.get('a')],
+  ['put', (state) => state.put('a', '2')],
+  ['scan', (state) => state.scan('a')],
+])(
+  'A2: a failed allocation in %s stops the node, because the others would succeed',
+  async ([, use]) => {
+    const error = new RangeError('Array buffer allocation failed');
+    const failing = new Proxy(Uint8Array, {
+      construct: (real, args: unknown[]) => {
+        if (ArrayBuffer.isView(args[0])) throw error;
+        return Reflect.construct(real, args) as object;
+      },
+    });
+    const rig = await Rig.of({
+      set: ({ state }) => state.put('a', '1'),
+      use: ({ state }) => {
+        vi.stubGlobal('Uint8Array', failing);
+        try {
+          use(state);
+        } catch {
+          // The state machine goes on.
+        }
+        vi.unstubAllGlobals();
+      },
+    });
+    await expect(rig.run(['set', 'use'])).rejects.toBe(error);
+  },
+);
+
+test('A1: a name that the state machine assigns to its client is serialized', async () => {
+  const rig = await Rig.of({
+    keys: ({ client }) => Object.keys(client).join(),
+    assign: ({ client }) => Object.values(Object.assign(client, { name: 'Ada' })).at(-1),
+  });
+  expect(await rig.run(['keys', 'assign', 'keys'])).toEqual(['id,role', 'Ada', 'id,role']);
 });
 
 test('a state machine may reuse the arrays of its scans and answers', async () => {
