@@ -15,7 +15,7 @@ import { TangaroaError } from '../errors.ts';
 import type { ClientLink } from './link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
-import { fetchStatus } from '../status.ts';
+import { fetchStatus, STATUS_TIMEOUT_MS } from '../status.ts';
 
 /**
  * How often a client with pending requests polls all nodes for the leader: `SEARCH_INTERVAL_MS` while it knows no
@@ -23,6 +23,8 @@ import { fetchStatus } from '../status.ts';
  */
 const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
+/** C4: an unanswered query may wait in a full link. So a search asks that node again only after this time. */
+const UNANSWERED_INTERVAL_MS = 15_000;
 /** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
@@ -38,6 +40,8 @@ export class LeaderTracker {
   readonly #session: StatusReportReader;
   readonly #reports = new Map<NodeId, StatusReport>();
   readonly #polled = new Set<NodeId>();
+  /** When each node was last asked for its status, unless it has answered something in time since. */
+  readonly #unansweredSinceMs = new Map<NodeId, number>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
@@ -79,6 +83,7 @@ export class LeaderTracker {
   }
 
   onRoundTrip(node: NodeId, tookMs: number): void {
+    if (tookMs < STATUS_TIMEOUT_MS) this.#unansweredSinceMs.delete(node);
     this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
   }
 
@@ -161,16 +166,23 @@ export class LeaderTracker {
 
   #askAll(nowMs: number): void {
     this.#askedMs = nowMs;
-    for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id);
+    // No write can begin without the reports for its session (C2), so these queries are repeated.
+    const isRepeated = this.#session.awaitsReports;
+    for (const { id, isUp } of this.#deps.links.all) {
+      const unansweredMs = nowMs - (this.#unansweredSinceMs.get(id) ?? -Infinity);
+      if (isUp && (isRepeated || unansweredMs >= UNANSWERED_INTERVAL_MS))
+        void this.poll(id, isRepeated);
+    }
   }
 
   /** Fetches a node's status report. A failure is ignored, because the link itself detects a silent node. */
-  async poll(node: NodeId): Promise<void> {
+  async poll(node: NodeId, isRepeated = true): Promise<void> {
     if (this.#polled.has(node)) return;
     this.#polled.add(node);
+    const askedMs = this.#deps.clock.monotonicMs();
+    this.#unansweredSinceMs.set(node, askedMs);
     try {
-      const askedMs = this.#deps.clock.monotonicMs();
-      const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true });
+      const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true, isRepeated });
       this.onRoundTrip(node, this.#deps.clock.monotonicMs() - askedMs);
       const report = parseStatusReport(status.report);
       this.#session.onReport(node, report);

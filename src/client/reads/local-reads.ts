@@ -41,6 +41,8 @@ export interface MultiNodeQuery {
 export interface LocalReadOptions {
   /** Whether this is an internal query of the client, which bypasses the limits on waiting and in-flight queries. */
   readonly isOwn?: boolean;
+  /** C4: if false, a query to one node is sent again only after a refusal, or on a new connection. Default: true. */
+  readonly isRepeated?: boolean;
   readonly round?: MultiNodeQuery | null;
 }
 
@@ -57,6 +59,7 @@ interface PendingRead extends WaitingCall {
   /** The node to ask; null for any node. */
   readonly target: ClientLink | null;
   readonly isOwn: boolean;
+  readonly isRepeated: boolean;
   /** The latest attempt; null while the query waits. */
   asked: Attempt | null;
   /** C14: the attempts that nobody waits for, but on which nodes may still work. */
@@ -119,7 +122,7 @@ export class NodeQuerySender {
     node: NodeId | null,
     query: Uint8Array,
     options: CallOptions | undefined,
-    { isOwn = false, round = null }: LocalReadOptions = {},
+    { isOwn = false, isRepeated = true, round = null }: LocalReadOptions = {},
   ): Promise<LocalReadAnswer> {
     return new Promise((resolve, reject) => {
       if (this.isClosed) throw clientClosedError('not-applied');
@@ -135,6 +138,7 @@ export class NodeQuerySender {
         }),
         target,
         isOwn,
+        isRepeated,
         round,
         linksEnded: target?.ended ?? 0,
         asked: null,
@@ -239,12 +243,13 @@ export class NodeQuerySender {
   }
 
   /** C5: decides on a query whose timer has ended. One that is not in flight waits for room, except for the client's own. */
-  #admitRepeat({ asked, target, isOwn, sentMs, caller }: PendingRead, nowMs: number): boolean {
+  #admitRepeat(read: PendingRead, nowMs: number): boolean {
+    const { asked, target, isOwn, isRepeated, sentMs, caller } = read;
     if (asked === null) return isOwn;
     // The answer may be arriving. A node can trickle bytes, so it gains only half of the caller's time.
     if (asked.link.isTransferring && nowMs < (sentMs + caller.deadlineMs) / 2) return false;
     if (!this.#repeats.isLate(sentMs, caller.deadlineMs, nowMs)) return false;
-    if (target !== null) return true;
+    if (target !== null) return isRepeated;
     const isServed = this.#deps.links.all.some((link) => this.#servesAnyQuery(link));
     return isServed && this.#repeats.admit(asked.number, nowMs);
   }

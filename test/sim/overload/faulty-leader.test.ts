@@ -68,6 +68,17 @@ test('C4: a leader that keeps a queue on the downlink cannot shut a client out',
   expect((await putUnder(await start(), fault)).longestMs).toBeLessThan(10_000);
 });
 
+test(
+  'C4: late status reports do not lead a client back to that leader',
+  { tags: 'long' },
+  async () => {
+    const fault: Fault = (hop, leader) =>
+      ignoresClient(hop, leader) + (hop.kind === 'reply' ? 2_100 : 0);
+    const load = { valueBytes: 600, ms: 25_000 };
+    expect((await putUnder(await start(0, 600), fault, load)).longestMs).toBeLessThan(5_000);
+  },
+);
+
 describe('after the round trip has risen', () => {
   test.each([
     ['ignores the client', 300, ignoresClient, 10_000],

@@ -69,3 +69,29 @@ test('C5: a traitor that claims high indexes delays a get only until a distant v
   await reading;
   expect(Math.max(...tookMs)).toBeLessThan(250);
 });
+
+test(
+  'C4: small puts that use an eighth of a link recover from a burst',
+  { tags: 'long' },
+  async () => {
+    const cluster = await LoadedCluster.start({ clients: 32, valueBytes: 1, bytesPerMs: 80 });
+    await cluster.timed.run(3_000);
+    await cluster.offer(put(100), 10, 3_000, 30_000);
+    for (let i = 0; i < 800; i++) void cluster.begin(put(100), 30_000);
+    await cluster.offer(put(100), 10, 40_000, 30_000);
+    expect(cluster.ended.filter(({ error }) => error !== null).length).toBe(0);
+    const lastMs = cluster.ended.slice(-30).map(({ beganMs, endedMs }) => endedMs - beganMs);
+    expect(Math.max(...lastMs)).toBeLessThan(1_000);
+  },
+);
+
+test('C4: a client whose status queries were lost soon knows the leader again', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { timed, traffic } = cluster;
+  const { delay, nowMs } = timed;
+  timed.delay = (hop) => (hop.kind === 'request' && hop.sentMs < nowMs + 2_000 ? 1e6 : delay(hop));
+  await cluster.offer(put(5_000), 4, 8_000, 30_000);
+  traffic.bytes = 0;
+  await cluster.offer(put(5_000), 4, 3_000, 30_000);
+  expect(traffic.bytes / 12).toBeLessThan(2 * 5_000);
+});
