@@ -74,13 +74,9 @@ function describeValue({ key }: ValueHolder): string {
   return key === undefined ? 'the value' : `the value of ${quoteKey(key)}`;
 }
 
-function wrongTypeError(form: string, holder: ValueHolder, cause?: unknown): TangaroaError {
+function wrongTypeError(form: string, holder: ValueHolder): TangaroaError {
   const message = `${describeValue(holder)} is not ${form}: read it as it was stored, without text() or json()`;
-  return new TangaroaError('wrong-type', message, {
-    outcome: 'not-applied',
-    retryable: false,
-    cause,
-  });
+  return new TangaroaError('wrong-type', message, { outcome: 'not-applied', retryable: false });
 }
 
 function textOf(value: Value, holder: ValueHolder): string {
@@ -98,8 +94,9 @@ function parsed(value: Value, holder: ValueHolder): unknown {
   const text = textOf(value, holder);
   try {
     return JSON.parse(text);
-  } catch (error) {
-    throw wrongTypeError('JSON', holder, error);
+  } catch {
+    // Q4: the parser's error is no `cause`, because it quotes the value, which may be a sealed secret.
+    throw wrongTypeError('JSON', holder);
   }
 }
 

@@ -1,4 +1,5 @@
 /** Tests how programs convert and print answers and errors. */
+import { inspect } from 'node:util';
 import { deepStrictEqual } from 'node:assert/strict';
 import fc from 'fast-check';
 import { describe, expect, expectTypeOf, test } from 'vitest';
@@ -42,6 +43,18 @@ describe('text() and json()', () => {
   test('name the item whose value they refuse', () => {
     const item = withTextAndJsonMethods({ key: new TextEncoder().encode('user/7'), value: bytes });
     expect(() => item.json()).toThrow('the value of "user/7" is not text');
+  });
+
+  test('Q4: json() quotes no part of a value, which may be sealed', () => {
+    const answer = withTextAndJsonMethods({ value: new TextEncoder().encode('hunter2') });
+    let printed = '';
+    try {
+      answer.json();
+    } catch (error) {
+      printed = inspect(error);
+    }
+    expect(printed).toContain('is not JSON');
+    expect(printed).not.toContain('hunter2');
   });
 
   test('refuse a value that would be decoded wrongly', () => {

@@ -359,7 +359,9 @@ export class ClientLink {
           this.#rejectedSinceMs ??= this.#nowMs();
         const isDeno = step.code === 'certificate' && connection.channel === null;
         const rejection = `rejects this client: ${sanitizeRemoteText(step.reason)}${isDeno ? '; Deno cannot present one' : ''}`;
-        return this.drop(isRejected ? rejection : step.reason, step.code);
+        // This client's own `unknown-id` means that another node has answered. As a Reject, that code would end calls.
+        const code = isRejected || step.code !== 'unknown-id' ? step.code : undefined;
+        return this.drop(isRejected ? rejection : step.reason, code);
       }
     }
   }

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Epoch } from '../../../src/consensus/model/ids.ts';
 import { createRejectFrame } from '../../../src/crypto/handshake.ts';
 import { deriveClientId } from '../../../src/wire/configuration.ts';
@@ -109,4 +109,25 @@ test('an error quotes a timeout in whole milliseconds', async () => {
   await using client = cluster.client();
   const error = await cluster.failureOf(client.put('a', '1', { timeoutMs: 826.532_904 }));
   expect((error as Error).message).toContain('within 827 ms');
+});
+
+test('C3, L1: nodes that answer at the addresses of each other only delay a call', async () => {
+  const { cluster, client, clock } = await clusterWithSession();
+  const addresses = cluster.genesis.configuration.members.map(({ address }) => address);
+  const connect = cluster.connect.bind(cluster);
+  const swapped = vi
+    .spyOn(cluster, 'connect')
+    .mockImplementation((address, events) =>
+      connect(addresses.at(addresses.indexOf(address) - 1)!, events),
+    );
+  for (const node of cluster.nodes) node.breakLinks();
+  await clock.advance(5_000);
+  const patient = client.get('a');
+  expect(await clock.failureOf(client.get('a', { timeoutMs: 5_000 }))).toMatchObject({
+    code: 'no-quorum',
+    retryable: true,
+    message: expect.stringContaining('answered') as string,
+  });
+  swapped.mockRestore();
+  expect((await clock.until(patient)).text()).toBe('1');
 });
