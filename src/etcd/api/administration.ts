@@ -62,7 +62,8 @@ export function createAdminServices(deps: AdministrationDeps): EtcdServices {
         const alarms = action === GET ? activeAlarms(await deps.node.status()) : [];
         const memberID = etcdMemberId(deps.clusterName, deps.own);
         return {
-          ...(await header()),
+          // W15: as in etcd, this needs a quorum.
+          ...(await header('newest')),
           alarms: alarms.map((alarm) => ({ memberID, alarm: ALARMS[alarm] })),
         };
       },

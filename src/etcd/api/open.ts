@@ -85,6 +85,7 @@ export async function openEtcdServer(options: EtcdServerOptions): Promise<EtcdSe
     ownRole,
     roleOf: tls?.roleOf ?? null,
     mayUseLease: (usage, lease, caller) => mayUseLeaseId(lease, usage, state, caller),
+    confirmQuorum: () => state.ask({ type: 'state' }, 'newest'),
   });
   const guard = new RequireLeaderGuard(committed);
   const calls = new ActiveCalls();

@@ -12,6 +12,7 @@ import {
   type RevisionCounters,
   type EtcdAnswerOfType,
 } from '../machine/query.ts';
+import { needsAllKeysInLog } from '../machine/permission.ts';
 import {
   endOfRevision,
   isEarlierWrite,
@@ -241,6 +242,9 @@ export class QuorumStateReader {
     } catch (error) {
       if (error instanceof TangaroaError && error.rejection !== null)
         throw new Rejected(error.rejection.code, error.rejection.text);
+      // P2: a role with a prefix may poll for these, but not order them. The caller's retry polls again.
+      if (error instanceof TangaroaError && error.code === 'forbidden' && needsAllKeysInLog(query))
+        throw clientError('timeout', 'the nodes did not agree in time', { retryable: true });
       throw error;
     }
   }

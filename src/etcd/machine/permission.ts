@@ -132,6 +132,11 @@ export function permitsQuery(role: string, query: EtcdQuery, isOrdered: boolean)
   }
 }
 
+/** Whether `permitsQuery` demands more for this query if it is ordered in the log. */
+export function needsAllKeysInLog({ type }: EtcdQuery): boolean {
+  return type === 'history' || type === 'writes' || type === 'leases';
+}
+
 /** P2: returns a predicate for the keys that this role may see in the history and in lists of writes. */
 export function readableKeyFilter(role: string): (key: Uint8Array) => boolean {
   return isBasicClientRole(role)

@@ -92,6 +92,16 @@ test('calls for features that Tangaroa offers in another way are unimplemented',
   });
 });
 
+test('W15: without a quorum, the calls of `etcdctl endpoint health` fail, even if the role denies its read', async () => {
+  const read = (): Promise<never> => Promise.reject(clientError('no-quorum', 'no quorum'));
+  await using stage = await EtcdApiFixture.open(null, () => ({ read }));
+  stage.node.role = 'writer:acme/';
+  const [DENIED, UNAVAILABLE] = [{ code: 7 }, { code: 14 }];
+  expect(await stage.call('Range', { key: 'health' })).toMatchObject(UNAVAILABLE);
+  expect(await stage.call('Alarm')).toMatchObject(UNAVAILABLE);
+  expect(await stage.call('Range', { key: 'health', serializable: true })).toMatchObject(DENIED);
+});
+
 test('the health service reports the present state and its changes', async () => {
   await using stage = await EtcdApiFixture.open();
   const serving = { status: 'SERVING' };

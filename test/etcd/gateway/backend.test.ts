@@ -114,3 +114,22 @@ test('a bug in following the history is reported, and the watch continues', asyn
   expect(await stream.next()).toMatchObject({ events: [{ kv: { value: '1' } }] });
   expect(takeBugs()).toHaveLength(1);
 });
+
+test('P2, W19: if a role with a prefix may not order a query, its caller is asked to retry, and not denied', async () => {
+  const { stage: opened, voters } = await stageWith();
+  await using stage = opened;
+  for (const key of ['a1', 'a2']) await stage.put(key, 'v');
+  Object.assign(voters, { hasPrefix: true, agree: false });
+  const oldest = {
+    key: 'a',
+    range_end: 'b',
+    sort_target: 'CREATE',
+    sort_order: 'ASCEND',
+    limit: 1,
+  };
+  const UNAVAILABLE = 14;
+  expect(await stage.call('Range', oldest)).toMatchObject({ code: UNAVAILABLE });
+  voters.agree = true;
+  await stage.put('a3', 'v');
+  expect(await stage.call('Range', oldest)).toMatchObject({ kvs: [{ key: 'a1' }] });
+});

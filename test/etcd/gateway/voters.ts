@@ -7,6 +7,8 @@ import {
   type EtcdAnswer,
   type EtcdDataQuery,
 } from '../../../src/etcd/machine/query.ts';
+import { clientError } from '../../../src/client/error-messages.ts';
+import { permitsQuery } from '../../../src/etcd/machine/permission.ts';
 import type { EtcdBackend } from '../../../src/etcd/api/ports.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { ByteWriter } from '../../../src/base/writer.ts';
@@ -29,6 +31,8 @@ export class FakeVoters implements Pick<QuorumPoller, 'ask' | 'ordered'> {
   readonly configuration = { epoch: 1 };
   /** Whether the voters agree in time. */
   agree = true;
+  /** P2: whether the gateway's role has a prefix, so that it may not order some queries. */
+  hasPrefix = false;
 
   constructor(node: MemoryNode) {
     this.#node = node;
@@ -71,6 +75,9 @@ export class FakeVoters implements Pick<QuorumPoller, 'ask' | 'ordered'> {
   };
 
   readonly ordered: QuorumPoller['ordered'] = async (query) => {
+    const decoded = decodeEtcdQuery(query, 3);
+    if (this.hasPrefix && decoded.ok && !permitsQuery('writer:a', decoded.value, true))
+      throw clientError('forbidden', 'forbidden');
     // The query is in the next entry, as the next write will be.
     const index = BigInt(this.#node.applied + 1);
     const result = await this.#answer(query, false);

@@ -25,6 +25,8 @@ export interface AccessControlDeps {
     lease: bigint,
     caller: WaitingEtcdCaller,
   ) => Promise<boolean>;
+  /** Rejects unless a quorum answers. */
+  readonly confirmQuorum?: () => Promise<unknown>;
 }
 
 /** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
@@ -33,6 +35,13 @@ type PeerCertificate = X509Certificate | null | undefined;
 interface ConnectionIdentity {
   readonly certificate: PeerCertificate;
   readonly role: Role | null;
+}
+
+function isLinearizableRange(
+  method: string,
+  request: { readonly serializable?: boolean },
+): boolean {
+  return method === 'etcdserverpb.KV.Range' && request.serializable !== true;
 }
 
 export class AccessControl {
@@ -87,7 +96,11 @@ export class AccessControl {
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
     const { keys, leases } = keysAndLeasesOfCall(method, request);
-    if (!permitsAccesses(role, keys)) throw etcdError('forbidden');
+    if (!permitsAccesses(role, keys)) {
+      // W15: `etcdctl endpoint health` counts this denial as healthy, because etcd sends it only with a quorum.
+      if (isLinearizableRange(method, request)) await this.#deps.confirmQuorum?.();
+      throw etcdError('forbidden');
+    }
     if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
     const usage = { role, access: leases.access };
     for (const lease of leases.ids)
