@@ -15,6 +15,7 @@ const COMMITS = {
   '0.9.0': '635fc309bec43732fb03dfa8f8cd8d5316295994',
   '0.10.0': '109e95c9add310e1ac2f35c1d285b91a7a1d3b84',
   '0.11.0': 'f4cfda34a7c31fe036ce0a7448dca9c27315cd34',
+  '0.12.0': '1e9134de12321ae01203d8ae7efe53b77fccd433',
 };
 
 /** scripts/test.mjs withholds these certificates from all other processes. */

@@ -80,6 +80,7 @@ test.for([
   ['635fc30', LATEST, true],
   ['109e95c', LATEST, true],
   ['f4cfda3', LATEST, true],
+  ['1e9134d', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
@@ -96,6 +97,7 @@ test.for([
   '635fc30',
   '109e95c',
   'f4cfda3',
+  '1e9134d',
 ])('the log of %s replays to its state', LONG, async (release) => {
   await using cluster = await left(release);
   const { code, out } = await cluster.run(['audit', 'c/node1', '--cluster', 'c']);
@@ -144,6 +146,7 @@ for (const release of [
   '635fc30',
   '109e95c',
   'f4cfda3',
+  '1e9134d',
 ]) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
