@@ -1,5 +1,5 @@
 /** Reports an unexpected exception that was contained: it has failed one query or call, and the process continues. */
-import { errorText, isError } from './text.ts';
+import { errorStack, errorText } from './text.ts';
 
 export type BugLogger = (
   level: 'error',
@@ -15,7 +15,7 @@ const observers = new Set<BugObserver>();
 /** `what` names the work that has failed, such as `a query`. */
 export function reportBug(log: BugLogger | undefined, what: string, error: unknown): void {
   const text = `a bug made ${what} fail: ${errorText(error)}`;
-  log?.('error', 'bug', text, { stack: isError(error) ? error.stack : undefined });
+  log?.('error', 'bug', text, { stack: errorStack(error) });
   for (const observer of observers) observer(new Error(text, { cause: error }));
 }
 

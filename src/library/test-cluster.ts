@@ -117,7 +117,13 @@ export async function startTestCluster(
 }
 
 const REPEAT_MS = 1_000;
-const MACHINE_FAULT_CODES = ['command-failed', 'late-access', 'query-timeout', 'unawaited-error'];
+const MACHINE_FAULT_CODES = [
+  'command-failed',
+  'late-access',
+  'listener-failed',
+  'query-timeout',
+  'unawaited-error',
+];
 
 /**
  * Drops all log lines except errors and the state machine's faults, because tests start and stop clusters all the time.

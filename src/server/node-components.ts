@@ -12,6 +12,7 @@ import type { OwnClientStatus } from '../wire/report.ts';
 import type { ReplicatedStateMachine } from '../machine/machine.ts';
 import type { RawMachine } from '../machine/raw.ts';
 import type { WireContext } from '../wire/context.ts';
+import { findLoopbackName } from '../network/loopback-name.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
 import { linkKeyOf } from './membership.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
@@ -51,6 +52,8 @@ export interface NodeComponents {
   readonly serveAt: (addresses: readonly string[]) => void;
   /** Sets the status of the client with which the etcd API writes, for the status report. */
   readonly useClient: (client: OwnClientStatus) => void;
+  /** W4, W6: sets whether this node compacts the history and ends leases, for the status report. */
+  readonly setMaintains: (maintains: boolean) => void;
   readonly tls: NodeTlsOptions;
 }
 
@@ -91,16 +94,19 @@ export async function openNodeComponents(
   const watchdog = new DiskWatchdog(data, deps);
   let etcd: readonly string[] = [];
   let ownClient: OwnClientStatus | null = null;
+  let maintainsEtcd: boolean | null = null;
   const status = (): ProcessStatus => ({
     release: RELEASE,
     ...(etcd.length === 0 ? {} : { etcd }),
     ...(ownClient === null ? {} : { ownClient }),
+    ...(maintainsEtcd === null ? {} : { maintainsEtcd }),
     ...(disk.use === null ? {} : { disk: disk.use }),
     ...(watchdog.stall === null ? {} : { diskStall: watchdog.stall }),
     ...(links.clocks.late.length === 0 ? {} : { lateClocks: links.clocks.late }),
   });
   const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
   const useClient = (client: OwnClientStatus): void => void (ownClient = client);
+  const setMaintains = (maintains: boolean): void => void (maintainsEtcd = maintains);
   try {
     const { host, progress } = await createHost({
       ...deps,
@@ -121,8 +127,11 @@ export async function openNodeComponents(
     const slow = describeMissingSodium();
     const text = `node ${data.self} listens on ${address}${slow === null ? '' : `. It ${slow}`}`;
     log('info', 'listening', text, { address });
+    void findLoopbackName(links.address).then((found) => {
+      if (found !== null) log('warn', 'loopback-name', `${found.text}: ${found.advice}`);
+    });
     const { epochs } = files.loaded;
-    const monitors = { disk, watchdog, progress, serveAt, useClient };
+    const monitors = { disk, watchdog, progress, serveAt, useClient, setMaintains };
     return { data, epochs, knownEpochs, context, machine, host, links, tls, ...monitors };
   } catch (error) {
     disk.stop();

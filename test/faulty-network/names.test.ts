@@ -5,10 +5,14 @@
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
+import { mkdtempSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { isHostGuessed, resolveHost } from '../../src/network/lookup.ts';
@@ -189,6 +193,24 @@ for (const [behavior, listed] of [
       expect(await cluster.run(['join', 'ana', from])).toMatchObject({ code: 0 });
     }),
   );
+
+test(
+  'the log and doctor name a host name that resolves to loopback, unless the node listens elsewhere',
+  inPrivateNetwork(async ({ setHosts }) => {
+    setHosts('127.0.1.1 kv1');
+    await using cluster = new RealCluster(mkdtempSync(path.join(tmpdir(), 'tangaroa-')), ['n1']);
+    await cluster.run(['init', 'c', '--address=n1=kv1:7101']);
+    const warning = 'kv1 resolves to the loopback address 127.0.1.1';
+    const doctor = async (): Promise<string> => (await cluster.run(['doctor', 'c/n1'])).out;
+    expect(await doctor()).toContain(warning);
+    await cluster.spawn('n1', undefined, ['--listen=0.0.0.0:7101']).ready;
+    expect((await doctor()) + cluster.log('n1')).not.toContain(warning);
+    await cluster.end('SIGTERM');
+    await cluster.start();
+    expect(await doctor()).toContain(warning);
+    expect(cluster.log('n1')).toContain(warning);
+  }),
+);
 
 test(
   'the hosts file, search domains and changed addresses work',

@@ -13,6 +13,8 @@ import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { createRejectFrame } from '../../crypto/handshake.ts';
 import { formatAddress, ListenError, parseAddress, type Address } from '../../network/address.ts';
 import { createHandshakeFactory, type HandshakeFactory } from '../../network/handshakes.ts';
+import { isPortFree } from '../../network/free-ports.ts';
+import { findLoopbackName } from '../../network/loopback-name.ts';
 import { probeNode, type NodeProbeResult } from '../../network/probe.ts';
 import { LinkServer } from '../../network/server.ts';
 import { peerDialOptions, type NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
@@ -80,6 +82,7 @@ export async function checkPeers(
     admitClient: () => null,
     authenticated: () => undefined,
   });
+  const loopback = await judgeLoopbackName(listen, isRunning);
   try {
     const closed = await server.listen(listen).then(
       () => null,
@@ -98,7 +101,7 @@ export async function checkPeers(
     while (closed === null && isMissing() && performance.now() < endMs) await sleep(50);
     const own = dialed.find(({ id }) => id === self);
     return [
-      closed ?? judgeAddress(formatAddress(listen), own, inbound.size > 0),
+      loopback ?? closed ?? judgeAddress(formatAddress(listen), own, inbound.size > 0),
       ...peers.map((peer) => judgePeer(peer, closed === null ? inbound : null)),
       judgeGenesis(peers, otherClusterAdvice(node)),
       judgeClock(node, peers),
@@ -127,6 +130,20 @@ function listenFailureFinding(error: unknown, isRunning: boolean): DoctorFinding
   return error.code === 'address-in-use'
     ? portInUseFinding('address', error.address, isRunning)
     : faultFinding('address', error.message, 'choose another address with --listen');
+}
+
+async function judgeLoopbackName(
+  listen: Address,
+  isRunning: boolean,
+): Promise<DoctorFinding | null> {
+  const found = await findLoopbackName(listen);
+  if (found === null) return null;
+  // A running node may have got `--listen`. Then it has left this address free, or has taken the port at all addresses.
+  const isFreeAt = (host: string): Promise<boolean> =>
+    isPortFree(host, listen.port).catch(() => true);
+  const other = found.resolved === '127.0.0.1' ? '127.0.0.2' : '127.0.0.1';
+  if (isRunning && ((await isFreeAt(found.resolved)) || !(await isFreeAt(other)))) return null;
+  return warningFinding('address', found.text, found.advice);
 }
 
 function judgeAddress(

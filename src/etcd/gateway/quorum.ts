@@ -1,6 +1,7 @@
 /** Logs whether a quorum of nodes serves a gateway. */
 import type { TangaroaClient } from '../../client/client.ts';
 import { describeMissing, TangaroaError } from '../../client/errors.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
 import { encodeEtcdQuery } from '../machine/query.ts';
 import type { Logger } from '../../replica/ports.ts';
@@ -10,12 +11,12 @@ const TIMEOUT_MS = 1_000;
 
 type Client = Pick<TangaroaClient, 'known' | 'missing' | 'read'>;
 
-export function isQuorumReachable({
-  known: { voters },
-  missing,
-}: Pick<Client, 'known' | 'missing'>): boolean {
-  const serving = voters.filter((id) => !missing.some(({ node }) => node === id));
-  return isQuorum(voters, new Set(serving));
+export function reachableVoters({ known, missing }: Omit<Client, 'read'>): ReadonlySet<NodeId> {
+  return new Set(known.voters.filter((id) => !missing.some(({ node }) => node === id)));
+}
+
+export function isQuorumReachable(client: Omit<Client, 'read'>): boolean {
+  return isQuorum(client.known.voters, reachableVoters(client));
 }
 
 async function isWrongCluster(client: Client): Promise<boolean> {

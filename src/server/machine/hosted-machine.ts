@@ -1,6 +1,6 @@
 /** Chooses a node's state machine, and wraps it with error handling and optional determinism checks. */
 import { inspect } from 'node:util';
-import { isError } from '../../base/text.ts';
+import { errorStack, errorText, isError } from '../../base/text.ts';
 import type { EtcdFormatVersion } from '../../etcd/machine/transaction-layout.ts';
 import { etcdMachine } from '../../etcd/machine/machine.ts';
 import type { Logger } from '../../replica/ports.ts';
@@ -27,11 +27,10 @@ export function createNodeStateMachine(
 ): RawMachine {
   const { checkDeterminism = false, log } = options;
   const report: MachineErrorReporter = (code, error) =>
-    log('warn', code, `${machine?.name}: ${error.message}`, { stack: error.stack });
+    log('warn', code, `${machine?.name}: ${errorText(error)}`, { stack: errorStack(error) });
   const onError = (error: unknown): void => {
-    const { message, stack } = isError(error) ? error : new Error(inspect(error));
-    const text = `${machine?.name}: a promise that the state machine did not await was rejected: ${message}`;
-    log('warn', 'unawaited-error', text, { stack });
+    const text = `${machine?.name}: a promise that the state machine did not await was rejected: ${describe(error)}`;
+    log('warn', 'unawaited-error', text, { stack: errorStack(error) });
   };
   const own = (given: Machine | RawMachine): RawMachine =>
     catchUnawaitedErrors(
@@ -46,4 +45,13 @@ export function createNodeStateMachine(
   if (!checkDeterminism) return chosen;
   const hasTraps = machine !== undefined && !('raw' in machine);
   return withDeterminismCheck(chosen, hasTraps ? own(trapNondeterminism(machine)) : chosen);
+}
+
+/** Shows the fields of a thrown object that is no error. */
+function describe(thrown: unknown): string {
+  try {
+    return isError(thrown) ? errorText(thrown) : inspect(thrown);
+  } catch {
+    return errorText(thrown);
+  }
 }

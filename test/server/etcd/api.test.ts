@@ -13,8 +13,11 @@ test.for([
     progress: { watch: () => () => undefined },
     links: {},
     serveAt: () => undefined,
+    setMaintains: () => undefined,
   } as unknown as Parameters<typeof openEtcdApi>[1];
-  const api = await openEtcdApi([], parts, (_, code) => codes.push(code));
+  const api = await openEtcdApi([{ host: '127.0.0.1', port: 0 }], parts, (_, code) =>
+    codes.push(code),
+  );
   expect(api.missing).toEqual([expect.stringContaining('the client n1 is added')]);
   expect(codes).toEqual(['etcd-closed']);
   await api.close();

@@ -9,7 +9,7 @@ import { TestCertificates } from '../../network/certificates.ts';
 const VOTERS = ['n1', 'n2', 'n3', 'n4'];
 const REASON = 'its certificate has expired';
 
-test('a client that a quorum refuses for some seconds counts as cut off, and the reasons are logged once', () => {
+test('a client that reaches at most f voters for some seconds counts as cut off, and the reasons are logged once', () => {
   const told: OwnClientStatus[] = [];
   let [nowMs, refusing]: [number, readonly string[]] = [0, []];
   const client = {
@@ -31,10 +31,11 @@ test('a client that a quorum refuses for some seconds counts as cut off, and the
     }
   };
   pass(2);
-  refusing = ['n1'];
-  pass(9);
-  // A restart of two nodes.
+  // The node cannot dial its own address, and another is down.
   refusing = ['n1', 'n2'];
+  pass(9);
+  // A restart of a further node.
+  refusing = ['n1', 'n2', 'n3'];
   pass(4);
   refusing = [];
   pass(1);

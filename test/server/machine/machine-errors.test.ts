@@ -45,3 +45,18 @@ test('errors of the surrounding program end the process, or go to its listener',
   const listens = `process.on('unhandledRejection', () => console.log('heard')); Promise.reject()`;
   expect(run('', listens)).toEqual({ out: 'ok\nheard\ngoes on\n', code: 0 });
 });
+
+test('an unawaited error that cannot be printed is logged, too', () => {
+  const script = `
+    import { startTestCluster } from ${JSON.stringify(new URL('../../library/index.js', MODULE).href)};
+    const message = Object.create(null);
+    const machine = { name: 'test', apply() { Promise.reject(Object.assign(new Error(), { message })); } };
+    const log = (_, code, text) => code === 'unawaited-error' && console.log(text);
+    const cluster = await startTestCluster({ nodes: 1, machine }, { log });
+    await cluster.client().propose('');
+    await cluster.stop();`;
+  const { stdout, status } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+    encoding: 'utf8',
+  });
+  expect([status, stdout]).toEqual([0, expect.stringContaining('an error that cannot be printed')]);
+});

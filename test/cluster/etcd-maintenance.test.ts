@@ -1,0 +1,63 @@
+/**
+ * W4, W6: nodes without an etcd port end the leases of gateways that have died.
+ *
+ * @module-tag long
+ */
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { expect, test } from 'vitest';
+import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
+
+const CLIENTS = ['acme:writer:acme/', 'reader:reader', 'admin:admin'];
+const FLAGS = ['--service=etcd', ...CLIENTS.map((client) => `--client=${client}`)];
+const PATIENT = { timeout: 60_000, interval: 250 };
+
+async function warningsOf(cluster: RealCluster): Promise<string> {
+  const { out, err } = await cluster.run(['status', '--key=admin']);
+  return (out + err).match(/no running node.*/gu)?.join('\n') ?? '';
+}
+
+test.for([[], ['--tls'], ['--encrypted']])(
+  'a lease expires without its gateway: init %s',
+  async (flags) => {
+    await using cluster = await RealCluster.make(1, [...FLAGS, ...flags]);
+    await cluster.start();
+    await using reader = await RealGateway.start(cluster, 'reader');
+    {
+      await using owner = await RealGateway.start(cluster, 'acme');
+      const { ID } = (await owner.call('lease/grant', { TTL: 8 })) as { ID: string };
+      await owner.call('kv/put', { key: btoa('acme/primary'), value: btoa('a'), lease: ID });
+      expect(await reader.get('acme/primary')).toBe('a');
+    }
+    await expect.poll(() => reader.get('acme/primary'), PATIENT).toBeNull();
+    expect(await warningsOf(cluster)).toBe('');
+    expect(await cluster.end('SIGTERM')).toEqual([{ code: 0, signal: null }]);
+  },
+);
+
+test('a node that lacks the key of its client runs, and its log and `status` say what is not done', async () => {
+  await using cluster = await RealCluster.make(1, FLAGS);
+  rmSync(path.join(cluster.dataDirectory('node1'), 'clients/node1.key'));
+  await cluster.start();
+  await expect.poll(() => cluster.log('node1'), PATIENT).toContain('etcd-maintenance-failed');
+  await expect
+    .poll(() => warningsOf(cluster), PATIENT)
+    .toMatch(/compacts the history[^]*ends leases/u);
+  expect(cluster.log('node1').match(/etcd-maintenance-failed/gu)).toHaveLength(1);
+});
+
+test('a node follows the role of its client', async () => {
+  await using cluster = await RealCluster.make(1, FLAGS);
+  await cluster.start();
+  for (const [role, warning] of [
+    ['reader', /ends leases/u],
+    ['writer', /^$/u],
+  ] as const) {
+    expect(await cluster.run(['client', 'role', 'node1', role, '--key=admin'])).toMatchObject({
+      code: 0,
+    });
+    await expect.poll(() => warningsOf(cluster), PATIENT).toMatch(warning);
+  }
+  expect(cluster.log('node1')).not.toContain('etcd-maintenance-failed');
+});
