@@ -12,7 +12,7 @@ revoked.revoke();
 const UNPRINTABLE: readonly unknown[] = [
   Object.create(null),
   Object.assign(new Error(), { message: Object.create(null) as string }),
-  Object.assign(new Error(), { message: Symbol('a'), stack: 7 }),
+  Object.assign(new Error(), { message: { toString: fail }, stack: 7 }),
   Object.defineProperties(new Error(), { stack: { get: fail }, message: { get: fail } }),
   revoked.proxy,
 ];
@@ -34,7 +34,7 @@ const machine: Machine = {
 test.for([fail, async () => Promise.reject(new Error('broken'))])(
   'a log function that throws only loses its line (%#)',
   async (log) => {
-    await using cluster = await startTestCluster({ nodes: 1, machine }, { log: log as () => void });
+    await using cluster = await startTestCluster({ nodes: 1, machine }, { log });
     const client = cluster.client();
     await expect(client.propose('x'.repeat(5_000))).rejects.toMatchObject({
       code: 'command-failed',

@@ -2,7 +2,7 @@
  * One outage of a cluster without traitors, on a perfect network. A voter is away, and misses something. Then as many
  * other voters stop as the cluster tolerates, so that the quorum needs the voter that returns.
  */
-import { expect } from 'vitest';
+import { assert } from '../../../src/base/assert.ts';
 import { Random } from '../../../src/base/random.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
@@ -74,8 +74,6 @@ export interface OutageResult {
   /** The time of a write that begins when a quorum runs again, and the others have stopped. */
   readonly pauseMs: number;
   readonly electionTimeoutMs: number;
-  /** How many candidates in a row had stopped. */
-  readonly stoppedCandidates: number;
 }
 
 export async function runOutage(outage: Outage): Promise<OutageResult> {
@@ -146,7 +144,7 @@ class OutageRun {
   async start(): Promise<void> {
     await this.#until('the first write', this.#put(this.#timed));
     await this.#world.run(this.#world.scheduler.nowMs + 200);
-    expect(this.#world.nodes[0]!.poll()?.core.role).toBe('leader');
+    assert(this.#world.nodes[0]!.poll()?.core.role === 'leader', 'the first node leads');
   }
 
   leave(): void {
@@ -170,7 +168,7 @@ class OutageRun {
     const needed = this.absent.status.accepted.index + 1;
     const isKept = (): boolean => this.#present.some(({ logFrom }) => logFrom <= needed);
     for (let writes = 0; writes < 200 && isKept(); writes++) await this.write(1);
-    expect(isKept(), 'a voter still has the entries').toBe(false);
+    assert(!isKept(), 'the voters delete entries that the absent one needs');
   }
 
   /** As the client library does, a change leaves the leader in office unless it names another one. */
@@ -200,7 +198,6 @@ class OutageRun {
     const others = this.#candidates.filter((node) => node !== this.absent);
     const stopped =
       stopping === 'the last candidates' ? others.slice(-count) : others.slice(0, count);
-    const stoppedCandidates = stopping === 'the last candidates' ? 0 : count;
     if (time === 'after') await this.#return(HEAD_START_MS);
     for (const node of stopped) await this.#stop(node);
     const isEarlierWriteDone = this.#put(this.#writer);
@@ -215,7 +212,7 @@ class OutageRun {
     await this.#until('the write during the outage', isEarlierWriteDone);
     const applied = Math.max(...this.#present.map((node) => node.poll()?.core.applied ?? 0));
     await this.#until('the catch-up', () => this.absent.status.applied >= applied);
-    return { pauseMs, electionTimeoutMs: parameters.electionTimeoutMs, stoppedCandidates };
+    return { pauseMs, electionTimeoutMs: parameters.electionTimeoutMs };
   }
 
   async #return(forMs: number): Promise<void> {
