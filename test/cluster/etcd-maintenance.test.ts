@@ -40,11 +40,11 @@ test('a node that lacks the key of its client runs, and its log and `status` say
   await using cluster = await RealCluster.make(1, FLAGS);
   rmSync(path.join(cluster.dataDirectory('node1'), 'clients/node1.key'));
   await cluster.start();
-  await expect.poll(() => cluster.log('node1'), PATIENT).toContain('etcd-maintenance-failed');
+  await expect.poll(() => cluster.log('node1'), PATIENT).toContain('etcd-duties-failed');
   await expect
     .poll(() => warningsOf(cluster), PATIENT)
     .toMatch(/compacts the history[^]*ends leases/u);
-  expect(cluster.log('node1').match(/etcd-maintenance-failed/gu)).toHaveLength(1);
+  expect(cluster.log('node1').match(/etcd-duties-failed/gu)).toHaveLength(1);
 });
 
 test('a node follows the role of its client', async () => {
@@ -59,5 +59,5 @@ test('a node follows the role of its client', async () => {
     });
     await expect.poll(() => warningsOf(cluster), PATIENT).toMatch(warning);
   }
-  expect(cluster.log('node1')).not.toContain('etcd-maintenance-failed');
+  expect(cluster.log('node1')).not.toContain('etcd-duties-failed');
 });

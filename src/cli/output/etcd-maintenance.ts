@@ -9,7 +9,7 @@ import { missingCompactorWarnings } from './remaining-access.ts';
 
 const PREFIXES_SHOWN = 3;
 const ADVICE =
-  'Start a node whose client has that right, or look for etcd-maintenance-failed in its log. Before 0.13.0, it also needs --etcd';
+  'Start a node whose client has that right, or look for etcd-duties-failed in its log. Before 0.13.0, it also needs --etcd';
 
 function maintains({ maintainsEtcd, etcd, ownClient }: StatusReport): boolean {
   return maintainsEtcd ?? (etcd !== undefined && !ownClient?.cutOff);
