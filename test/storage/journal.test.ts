@@ -79,3 +79,19 @@ test('D6: the rest of a write without its beginning has no records', () => {
   const { writes } = readJournal(Buffer.concat([journalFragment(LAST, batchOf(20_000)), WRITE]));
   expect(writes.map((write) => recordsOfWrite(write).length)).toEqual([0, 1]);
 });
+
+test.each([
+  ['is damaged', FIRST, LAST, 40_000],
+  ['is lost', FRAGMENT_TYPE.middle, LAST, 39_000],
+  ['is followed by an unknown fragment', FIRST, 9, 39_000],
+])('D6: a write whose beginning %s does not show where it ends', (_, before, type, written) => {
+  const beginning = journalFragment(before, batchOf(written).subarray(0, 32_761));
+  beginning.set(batchOf(39_000).subarray(0, 18), 7);
+  // The value has a forged write where the beginning says that it ends, and the checksum fits there.
+  const checked = Buffer.concat([Buffer.of(type), batchOf(40_000).subarray(32_761)]);
+  const end = 1 + 39_018 - 32_761;
+  checked.set(WRITE, end);
+  forceChecksum(checked, crc32c(checked.subarray(0, end)));
+  const torn = journalFragment(type, checked.subarray(1)).subarray(0, -1);
+  expect(readJournal(Buffer.concat([beginning, torn]))).toEqual({ writes: [], isTorn: true });
+});

@@ -186,6 +186,13 @@ describe('D7: flushes', () => {
     await expect(database.compactRange(keyOf(0), keyOf(1))).rejects.toThrow(reason);
   });
 
+  test('writes fail if no flush can create a journal, before the memtable outgrows its bound', async () => {
+    const { level, database } = await openGuarded();
+    mkdirSync(join(level.location, '000004.log'));
+    await writeTables(database, 15);
+    await expect(writeTables(database, 3)).rejects.toThrow('cannot create a new journal');
+  });
+
   test('a closed snapshot cannot be read', async () => {
     const { database } = await openGuarded();
     const snapshot = database.snapshot();
