@@ -1,13 +1,18 @@
 /** B1, B2: downloads a snapshot of a running cluster, with its proof. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatList } from '../base/text.ts';
+import { formatList, stateDivergenceCauses } from '../base/text.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
+import { compareBySigner } from '../consensus/model/certificate.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import { highestValueOfBlockingSet, isBlockingSet } from '../consensus/model/quorum.ts';
 import { EpochHistory } from '../crypto/epochs.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
-import { CheckpointTracker, type CertifiedSnapshot } from '../replica/snapshots/checkpoints.ts';
+import {
+  CheckpointTracker,
+  type CertifiedSnapshot,
+  type SignedCheckpoint,
+} from '../replica/snapshots/checkpoints.ts';
 import { toDiskError } from '../storage/disk-error.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { SnapshotInfo } from '../wire/snapshot-query.ts';
@@ -20,6 +25,8 @@ import { SnapshotPartFetcher } from './part-fetcher.ts';
 const ATTEMPTS = 3;
 const POLL_MS = 200;
 const QUERY_TIMEOUT_MS = 2_000;
+/** How long, at least, a snapshot with f+1 signatures waits for those of a quorum. */
+const GRACE_MS_MIN = 2_000;
 /** How many parts are requested at once. The number is small, because the nodes have other work as well. */
 const PARTS_AT_ONCE = 4;
 
@@ -153,7 +160,10 @@ async function obtainSnapshot(
   return null;
 }
 
-/** Waits until f+1 voters have signed the same snapshot, or say that they will not; null on timeout. */
+/**
+ * Waits until f+1 voters have signed the same snapshot, or say that they will not; null on timeout.
+ * @throws TangaroaError `diverged`
+ */
 async function waitForProof(
   index: LogIndex,
   client: TangaroaClient,
@@ -162,7 +172,9 @@ async function waitForProof(
 ): Promise<ProvenSnapshot | 'not taken' | null> {
   const { clusterId } = genesis;
   const [epochs, ed25519] = [new EpochHistory(genesis.entry), bestNativeEd25519()];
-  let progressMs = performance.now();
+  const startMs = performance.now();
+  let progressMs = startMs;
+  let graceEndMs: number | undefined;
   while (performance.now() - progressMs < timeoutMs) {
     const { voters } = client.known;
     const reports = await askAll(client, index, signal);
@@ -179,16 +191,40 @@ async function waitForProof(
     for (const each of infos.flatMap((info) => info.checkpoints)) checkpoints.add(each);
     const stable = checkpoints.proven.find((each) => each.index === index);
     const agreed = infos.find(({ machine }) => agreeOn((other) => other.machine === machine));
-    if (stable !== undefined && agreed !== undefined) return { stable, machine: agreed.machine };
     const signers = new Set(checkpoints.at(index).map(({ signer }) => signer));
+    const { split } = checkpoints;
+    if (split?.[0]?.statement.index === index) throw divergedError(index, split);
     const lacking = [...reports].flatMap(([id, { isDue }]) =>
       isDue || signers.has(id) ? [] : [id],
     );
-    if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
+    if (stable !== undefined && agreed !== undefined) {
+      // f+1 signatures may be one half of a split, which only the other voters can show. A faulty one may never sign,
+      // so they get as much time again as the first have taken.
+      progressMs = performance.now();
+      graceEndMs ??= progressMs + Math.max(GRACE_MS_MIN, progressMs - startMs);
+      const isAwaited = [...reports].some(([id, { isDue }]) => isDue && !signers.has(id));
+      const hasQuorum = checkpoints.stable.some((each) => each.index === index);
+      if (hasQuorum || !isAwaited || progressMs >= graceEndMs)
+        return { stable, machine: agreed.machine };
+    } else if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
     else if (isBlockingSet(voters, new Set(lacking))) return 'not taken';
     await sleep(POLL_MS, undefined, { signal });
   }
   return null;
+}
+
+function divergedError(index: LogIndex, split: readonly SignedCheckpoint[]): TangaroaError {
+  const signersByState = new Map<Hash, readonly NodeId[]>();
+  for (const {
+    signer,
+    statement: { snapshot },
+  } of split.toSorted(compareBySigner))
+    signersByState.set(snapshot, [...(signersByState.get(snapshot) ?? []), signer]);
+  const groups = [...signersByState.values()]
+    .map((signers) => signers.join(', '))
+    .join(' against ');
+  const message = `backup failed: no quorum has the same state after entry ${index} (${groups}): ${stateDivergenceCauses()}`;
+  return new TangaroaError('diverged', message, { outcome: 'not-applied', retryable: false });
 }
 
 /**
