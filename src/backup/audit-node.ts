@@ -15,12 +15,13 @@ import { auditLog, type LogAuditResult } from './audit-log.ts';
 import { auditSnapshot, auditNodeState } from './audit-state.ts';
 import { BackupError } from './backup-error.ts';
 import type { SignedPrefix } from './former-keys.ts';
-import { chooseRecoveryChain } from './recovery-chain.ts';
+import { checkWriteCounter } from './lost-writes.ts';
+import { chooseRecoveryChain, type RecoveryChain } from './recovery-chain.ts';
 import { backupVerifyContextFor, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readStoppedNodeLog, type StoppedNodeLog } from './offline-log.ts';
 import { openStoppedNode, type StoppedNode } from './stopped-node.ts';
 
-export interface NodeAuditResult extends LogAuditResult {
+export interface NodeAuditResult extends LogAuditResult, Pick<RecoveryChain, 'signed' | 'last'> {
   readonly genesis: Genesis;
   readonly node: NodeId;
   readonly epoch: Epoch;
@@ -34,6 +35,8 @@ export interface NodeAuditResult extends LogAuditResult {
    * machine is not verified: this field then holds that state machine's name.
    */
   readonly state: LogIndex | null | string;
+  /** Why nothing shows whether the log has its newest writes; null if it has them. */
+  readonly uncounted: string | null;
 }
 
 export interface NodeAuditOptions {
@@ -58,7 +61,7 @@ export async function auditNode(
     const checked = await auditLog(log, verifier, (...at) => onProgress('checked', ...at));
     if (halt !== null) throw halt;
     const choice = await chooseRecoveryChain([log], verifier);
-    const { epochs, certified, prefixes } = choice;
+    const { epochs, certified, signed, last, prefixes } = choice;
     await auditSnapshot(node, log);
     const { genesis, parts, machine: name } = node;
     const { service = 'key-value' } = genesis.document;
@@ -74,7 +77,9 @@ export async function auditNode(
       }));
     const { epoch } = epochs.configuration;
     const { snapshot } = log;
-    return { ...checked, genesis, node: log.node, epoch, certified, snapshot, prefixes, state };
+    const uncounted = await checkWriteCounter(node, verifier.context);
+    const proven = { epoch, certified, signed, last, snapshot, prefixes };
+    return { ...checked, ...proven, genesis, node: log.node, state, uncounted };
   } catch (error) {
     throw toScratchFailure(scratch, asDamage(path, error));
   } finally {

@@ -7,14 +7,14 @@ export const BACKUP_ERRORS = {
   unreadable: 'a file of the backup or the node is damaged or missing: the message says what to do',
   'other-cluster': 'the directory holds the backup of another cluster',
   'not-proven':
-    'fewer than f+1 voters have signed the state, they signed it after their epoch had ended, or a signature in the log of a node is invalid',
+    'fewer than f+1 voters have signed the state, the state or the entries are from after the end of their epoch, or a signature in the log of a node is invalid',
   forked:
     'from restore: the logs prove that more nodes have lied than the cluster tolerates, and an operator must decide which one is right. From a node, it may be a false alarm: see "A node reports a fork" in docs/operations.md',
   'backup-too-slow':
     'the nodes deleted the state before all of it was copied, three times; the copied parts are kept for the next attempt',
   'no-snapshot': 'the nodes could not take a snapshot: their logs say why (snapshot-failed)',
   unsupported:
-    'plain Raft has no backups, export --backup supports only the key-value service, and restore takes only one backup',
+    'plain Raft has no backups, export --backup supports only the key-value service, restore takes only one backup, and no directory may be both a backup and the log of a node',
 } as const;
 export type BackupErrorCode = keyof typeof BACKUP_ERRORS;
 

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { formatList } from '../base/text.ts';
-import { checkpointOf, positionOf } from '../consensus/model/entry.ts';
+import { checkpointOf, positionOf, type Entry } from '../consensus/model/entry.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { Epoch, NodeId } from '../consensus/model/ids.ts';
 import { samePosition, type Position } from '../consensus/model/position.ts';
@@ -21,9 +21,12 @@ interface StoredEpochs {
   readonly epochs: EpochHistory;
 }
 
-/** The snapshot or the committed log in the directory `path`, and the keys of `epochs` with which it was verified. */
+/**
+ * The snapshot, the committed log or the uncommitted `tail` in the directory `path`, and the keys of `epochs` with which
+ * it was verified.
+ */
 export interface SignedPrefix extends StoredEpochs {
-  readonly kind: 'snapshot' | 'log';
+  readonly kind: 'snapshot' | 'log' | 'tail';
   readonly epoch: Epoch;
   readonly signers: readonly NodeId[];
   readonly last: Position;
@@ -55,11 +58,31 @@ export function prefixesOfLog(log: StoppedNodeLog): readonly SignedPrefix[] {
   ];
 }
 
+/**
+ * B4: the uncommitted entries that a restore would execute. Entries that open terms do not count, because they hold no
+ * write, and may follow the end of an epoch (G2).
+ */
+export function prefixOfTail(
+  { path, epochs }: StoredEpochs,
+  tail: readonly Entry[],
+): readonly SignedPrefix[] {
+  const entry = tail.findLast(({ header }) => header.kind !== 'term');
+  if (entry === undefined) return [];
+  const { header } = entry;
+  const last = positionOf(entry);
+  return [{ kind: 'tail', path, epochs, epoch: header.epoch, signers: [], last, header }];
+}
+
 export interface FormerKeysReport {
   /** The signers whose keys the newest known epoch does not list. */
   readonly replaced: readonly NodeId[];
   readonly warnings: readonly string[];
 }
+
+const FORGERY_ADVICE =
+  'Either former keys of voters have signed a forgery, or more nodes have lied than the cluster tolerates. Use only files whose origin you trust';
+const STALE_TAIL_ADVICE =
+  'So the cluster has never committed them: the node was cut off, or somebody has added them. Start the node so that it catches up, or use a log or a backup of a later epoch';
 
 /**
  * Compares each prefix with all `known` epochs, because a forger omits or forks those in its own directory.
@@ -73,10 +96,11 @@ export function requireWithinEpochs(
     for (const other of known) {
       const conflict = findForkedEpoch(prefix, other) ?? findExceededEpoch(prefix, other);
       if (conflict === null) continue;
+      const advice = prefix.kind === 'tail' ? STALE_TAIL_ADVICE : FORGERY_ADVICE;
       throw new BackupError(
         prefix.kind === 'log' ? 'forked' : 'not-proven',
         prefix.path,
-        `${conflict}. Either former keys of voters have signed a forgery, or more nodes have lied than the cluster tolerates. Use only files whose origin you trust`,
+        `${conflict}. ${advice}`,
       );
     }
 }
@@ -93,7 +117,10 @@ function findExceededEpoch(
   { kind, epoch, last, header }: SignedPrefix,
   { path, epochs }: StoredEpochs,
 ): string | null {
-  const signed = `its ${kind} up to entry ${last.index} is signed by voters of epoch ${epoch}`;
+  const signed =
+    kind === 'tail'
+      ? `has uncommitted entries of epoch ${epoch} up to entry ${last.index}`
+      : `its ${kind} up to entry ${last.index} is signed by voters of epoch ${epoch}`;
   if (header !== undefined && header.epoch > epoch)
     return `${signed}, but that entry is of epoch ${header.epoch}`;
   const end = epochs.proofOf((epoch + 1) as Epoch)?.entry;

@@ -14,6 +14,7 @@ import {
 import { positionOf, parentPosition, type Entry } from '../consensus/model/entry.ts';
 import { hashHeader, type EntryHeader } from '../consensus/model/header.ts';
 import {
+  isNodeId,
   ZERO_HASH,
   type Epoch,
   type Hash,
@@ -60,6 +61,7 @@ import {
   encodeEntryRecord,
 } from '../wire/record.ts';
 import { BackupError } from './backup-error.ts';
+import { copyLostProofs, findNewestEpoch } from './lost-proofs.ts';
 import {
   decodeSignedManifest,
   invalidProofError,
@@ -105,6 +107,8 @@ export interface StoppedNodeLog extends StoppedNodeLogCopy {
   readonly isForked: boolean;
   /** Describes invalid votes in the node's term record or halt; null if there are none. */
   readonly forgedElection: string | null;
+  /** False if anything suggests that the log has lost a record. */
+  readonly isComplete: boolean;
   readonly warnings: readonly string[];
 }
 
@@ -126,6 +130,11 @@ export async function readStoppedNodeLog(
   const { genesis, context } = verifier;
   const warnings: string[] =
     damage === null ? [] : [`its log was damaged: ${sanitizeRemoteText(damage)}`];
+  let isComplete = damage === null;
+  const noteLoss = (warning: string): void => {
+    isComplete = false;
+    warnings.push(warning);
+  };
   /** Returns null if the record is missing or cannot be read. */
   const readRecord = async <T>(
     { key, name }: SingletonRecord,
@@ -136,28 +145,33 @@ export async function readStoppedNodeLog(
     if (decoded?.ok !== false) return decoded?.value ?? null;
     const reason = `cannot be read: ${decoded.reason}`;
     if (others === null) throw new DamageError(name, reason);
-    warnings.push(`${name} ${reason}`);
+    noteLoss(`${name} ${reason}`);
     return null;
   };
   const meta = await readRecord(LOG_METADATA_RECORD, decodeLogMetadata);
-  if (meta === null) throw new BackupError('unreadable', path, 'contains no node log');
+  if (meta === null || !isNodeId(meta.owner.id))
+    throw new BackupError('unreadable', path, 'contains no node log, or has lost its first record');
   if (meta.clusterId !== context.clusterId)
     throw new BackupError(
       'other-cluster',
       path,
-      `holds the log of another cluster, ${meta.clusterId}`,
+      `holds the log of another cluster, ${meta.clusterId}, than its genesis.json describes`,
     );
   const halt = await readRecord(HALT_RECORD, decodeHaltRecord);
   if (halt !== null)
     warnings.push(sanitizeRemoteText(`the node halted (${halt.code}): ${halt.text}`));
   let base = await readRecord(LOG_START_RECORD, decodeCompactionRecord);
-  const stored = await readEpochsFromLog(database, verifier);
+  if (base === null && meta.isCut && !isComplete)
+    throw new DamageError(LOG_START_RECORD.name, 'is missing');
+  const used = damage === null ? 0 : await findNewestEpoch(database, context);
+  const newest = Math.max(meta.epoch, used) as Epoch;
+  const lists = [copy, ...(others ?? [])].map((each) => each.proofs);
+  if (others !== null) await copyLostProofs(database, lists, newest, context);
+  const stored = await readEpochsFromLog(database, verifier, newest);
   const epochs = verifyStoredEpochs(path, stored.proofsAfter(0 as Epoch), verifier);
   const signedIn = base?.checkpoints[0]?.statement.epoch ?? 0;
   const { epoch } = epochs.configuration;
-  const { proofs } =
-    [copy, ...(others ?? [])].find((each) => Math.max(each.proofs.length, epoch) >= signedIn) ??
-    copy;
+  const proofs = lists.find(({ length }) => Math.max(length, epoch) >= signedIn) ?? copy.proofs;
   const known = proofs.length > epoch ? verifyStoredEpochs(path, proofs, verifier) : epochs;
   const snapshot =
     base && findProvenSnapshot(base, known, verifier, { path, advice: COPY_EPOCHS_ADVICE });
@@ -205,9 +219,7 @@ export async function readStoppedNodeLog(
             `has lost entry ${error.to.index}, which was committed, and no given directory has it. Add the directories of other nodes, or leave this one out`,
             error,
           );
-        warnings.push(
-          `its entry ${error.to.index} is lost, and none of the given directories has it`,
-        );
+        noteLoss(`its entry ${error.to.index} is lost, and none of the given directories has it`);
         return recover(NO_PROMISES);
       }
   };
@@ -226,6 +238,7 @@ export async function readStoppedNodeLog(
     recovered,
     isForked,
     forgedElection,
+    isComplete: isComplete && halt?.code !== 'restored-copy',
     warnings,
   };
 }

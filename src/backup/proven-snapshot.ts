@@ -48,12 +48,16 @@ export function backupVerifyContextFor(sources: readonly StateDirectory[]): Back
     );
   for (const { path, genesis: other, machine: name } of sources) {
     if (other.clusterId !== clusterId)
-      throw new BackupError('other-cluster', path, `belongs to a different cluster than ${first}`);
+      throw new BackupError(
+        'other-cluster',
+        path,
+        `belongs to a different cluster than ${first}, according to genesis.json`,
+      );
     if (name !== machine)
       throw new BackupError(
         'other-cluster',
         path,
-        `was written by the state machine ${name}, but ${first} by ${machine}`,
+        `was written by the state machine ${name}, but ${first} by ${machine}, according to the file 'machine'`,
       );
   }
   return {

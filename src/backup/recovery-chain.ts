@@ -32,7 +32,12 @@ import type { EpochHistory } from '../crypto/epochs.ts';
 import { SignatureChecker } from '../crypto/signatures.ts';
 import { selectEntryChain } from '../storage/log-entries.ts';
 import { BackupError } from './backup-error.ts';
-import { prefixesOfLog, requireWithinEpochs, type SignedPrefix } from './former-keys.ts';
+import {
+  prefixesOfLog,
+  prefixOfTail,
+  requireWithinEpochs,
+  type SignedPrefix,
+} from './former-keys.ts';
 import { invalidProofError, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries, type StoppedNodeLog } from './offline-log.ts';
 
@@ -44,6 +49,8 @@ export interface VerifiedLogPrefix {
   readonly last: HashedHeader;
   /** The entry after `last`, if that entry was excluded because its timestamp is in the future. */
   readonly ahead?: Entry | undefined;
+  /** The first entry that was excluded because no voter would accept it. */
+  readonly invalid?: Entry | undefined;
 }
 
 export interface RecoveryChain extends VerifiedLogPrefix {
@@ -52,11 +59,13 @@ export interface RecoveryChain extends VerifiedLogPrefix {
   readonly configuration: Configuration;
   /** The last entry that a quorum is known to have committed. */
   readonly certified: LogIndex;
+  /** The last entry that a quorum has signed. Whoever holds the log can have chosen and dated all later ones. */
+  readonly signed: EntryHeader;
   /** The best chain of each other node. */
   readonly others: readonly VerifiedLogPrefix[];
   /** The logs of which nothing shows whether the chain contains what they have committed, because they end too early. */
   readonly uncompared: readonly StoppedNodeLog[];
-  /** What voters have signed in all the logs. */
+  /** What voters have signed in all the logs, and the chain's entries above that. */
   readonly prefixes: readonly SignedPrefix[];
 }
 
@@ -88,8 +97,9 @@ export async function chooseRecoveryChain(
         rank = certificateRankOf(one);
     ranked.push({ chain, rank });
   }
-  const [best, ...others] = ranked.sort(compareChains).map(({ chain }) => chain);
-  if (best === undefined) throw new Error('each log has a chain');
+  const [first, ...rest] = ranked.sort(compareChains);
+  if (first === undefined) throw new Error('each log has a chain');
+  const [best, others] = [first.chain, rest.map(({ chain }) => chain)];
   const committed = [
     positionOf(current),
     ...present.flatMap(({ snapshot }) => snapshot ?? []),
@@ -103,7 +113,10 @@ export async function chooseRecoveryChain(
     if (!(await containsPosition(best, position, verifier))) throw forkError(best, position);
   const certified = maxOf(committed.map(({ index }) => index)) as LogIndex;
   const uncompared = await compareCommitted({ ...best, certified }, logs, verifier);
-  const prefixes = logs.flatMap(prefixesOfLog);
+  const signedIndex = Math.max(certified, first.rank.index) as LogIndex;
+  const signed = await chainEntryAt(best, signedIndex, verifier);
+  if (signed === undefined) throw new Error('the chain contains its certified entries');
+  const prefixes = [...logs.flatMap(prefixesOfLog), ...prefixOfTail(best.log, best.tail)];
   requireWithinEpochs(prefixes);
   const ending = best.tail.findLast(endsEpoch);
   return {
@@ -111,6 +124,7 @@ export async function chooseRecoveryChain(
     epochs,
     configuration: ending === undefined ? configuration : configurationOfEntry(ending),
     certified,
+    signed: signed.header,
     uncompared,
     prefixes,
     others: others.filter(
@@ -201,10 +215,11 @@ function chainsOf(
   const parents = new Set(tail.map(({ header }) => header.parent));
   const heads = tail.filter(({ hash }) => !parents.has(hash));
   const chains = heads.map((head) =>
-    truncateAtEpochEnd(selectEntryChain(stored, positionOf(head), committed.index + 1)),
+    selectEntryChain(stored, positionOf(head), committed.index + 1),
   );
   const latestMs = nowMs + signatures.keyring.configuration.parameters.clockDriftMs;
-  return [...chains, []].map((chain) => {
+  return [...chains, []].map((whole) => {
+    const chain = truncateAtEpochEnd(whole);
     const isAccepted = chain.some(({ hash }) => hash === prepared?.hash);
     const accepted =
       prepared !== null && isAccepted ? certificateRankOf(prepared).index : (0 as LogIndex);
@@ -214,7 +229,13 @@ function chainsOf(
     );
     const ahead = findFutureEntry(acceptable, below, accepted, latestMs);
     const valid = ahead === undefined ? acceptable : acceptable.slice(0, acceptable.indexOf(ahead));
-    return { log, tail: valid, last: valid.at(-1) ?? below, ahead };
+    return {
+      log,
+      tail: valid,
+      last: valid.at(-1) ?? below,
+      ahead,
+      invalid: whole[acceptable.length],
+    };
   });
 }
 

@@ -3,7 +3,7 @@
  * nodes' own states are not used, because no signature proves them.
  */
 import { assert } from '../base/assert.ts';
-import { checkpointOf } from '../consensus/model/entry.ts';
+import { checkpointOf, type Entry } from '../consensus/model/entry.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import { batchesOf } from '../machine/database.ts';
 import { openExecutor } from '../machine/executor.ts';
@@ -14,16 +14,24 @@ import { toEntryToExecute } from '../replica/machine-entry.ts';
 import type { StateRecord } from '../replica/snapshots/parts.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { SNAPSHOT_SCAN_BATCH_BYTES } from '../replica/snapshots/snapshot-builder.ts';
+import { customStateMachineName } from '../storage/data-directory.ts';
 import { dropIncompleteState, restoreState, type StateDatabase } from '../storage/restore-state.ts';
 import { withAutoCompaction } from '../storage/state-database.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import { BackupError } from './backup-error.ts';
 import type { RecoveryChain } from './recovery-chain.ts';
+import { ReplayChecker } from './replay-checker.ts';
 import type { RestoreInput } from './restore-input.ts';
 import { decodeSignedManifest, type BackupVerifyContext } from './proven-snapshot.ts';
 import { readLogEntries, type StoppedNodeLog } from './offline-log.ts';
 
-export interface ChainReplayDeps {
+export interface ReplayListeners {
+  readonly onProgress?: ((index: LogIndex, last: LogIndex) => void) | undefined;
+  /** Called if the replay does not execute the log as the nodes did. Without it, the replay is not checked. */
+  readonly onWarning?: ((text: string) => void) | undefined;
+}
+
+export interface ChainReplayDeps extends ReplayListeners {
   readonly genesis: Genesis;
   readonly verifier: BackupVerifyContext;
   readonly machine: RawMachine;
@@ -31,7 +39,6 @@ export interface ChainReplayDeps {
   readonly parts: Pick<SnapshotPartStore, 'has' | 'read'>;
   /** An empty database for the rebuilt state. It is closed when the result of `replayRecoveryChain` is disposed of. */
   readonly database: StateDatabase;
-  readonly onProgress?: ((index: LogIndex, last: LogIndex) => void) | undefined;
 }
 
 /** @throws BackupError `unreadable` if the snapshot or an entry is missing */
@@ -40,7 +47,7 @@ export async function replayRecoveryChain(
   logs: readonly StoppedNodeLog[],
   deps: ChainReplayDeps,
 ): Promise<RestoreInput & AsyncDisposable> {
-  const { log, last, epochs, tail, configuration } = choice;
+  const { last, epochs, configuration } = choice;
   const { genesis, verifier, machine, database, onProgress } = deps;
   await restoreSnapshot(choice, logs, deps);
   const executor = await openExecutor({
@@ -49,20 +56,15 @@ export async function replayRecoveryChain(
     machine,
     queryLimit: undefined,
   });
-  const { committed } = log.recovered;
-  const { index: end } = last.header;
-  while (executor.applied.index < end) {
-    const from = (executor.applied.index + 1) as LogIndex;
-    const entries =
-      from > committed.index
-        ? tail.filter(({ header }) => header.index >= from)
-        : await readLogEntries(log, from, committed, verifier.context);
-    assert(entries.length > 0, 'the entries of the chain are in the log');
-    for (const entry of entries.filter(({ header }) => header.index <= end)) {
+  const from = (executor.applied.index + 1) as LogIndex;
+  const checker = await createReplayChecker(choice, logs, from, deps);
+  for await (const entries of readChain(choice, from, verifier)) {
+    for (const entry of entries) {
       const present = epochs.configurationOf(entry.header.epoch);
       await executor.apply(toEntryToExecute(entry, present));
+      await checker?.onApplied(entry, executor.stateDigest as Hash);
     }
-    onProgress?.(executor.applied.index as LogIndex, end);
+    onProgress?.(executor.applied.index as LogIndex, last.header.index);
   }
   return {
     genesis,
@@ -74,6 +76,45 @@ export async function replayRecoveryChain(
     records: () => readStateRecords(database),
     [Symbol.asyncDispose]: () => executor.close(),
   };
+}
+
+/** Yields the entries from `start` to the end of the chain, in batches. */
+async function* readChain(
+  { log, last, tail }: RecoveryChain,
+  start: LogIndex,
+  { context }: BackupVerifyContext,
+): AsyncGenerator<readonly Entry[], void, undefined> {
+  const { committed } = log.recovered;
+  const { index: end } = last.header;
+  for (let from = start; from <= end;) {
+    const entries =
+      from > committed.index
+        ? tail.filter(({ header }) => header.index >= from)
+        : await readLogEntries(log, from, committed, context);
+    assert(entries.length > 0, 'the entries of the chain are in the log');
+    yield entries.filter(({ header }) => header.index <= end);
+    from = (from + entries.length) as LogIndex;
+  }
+}
+
+/** K3: a checkpoint entry follows the state that it names, so this reads the chain once before the replay does. */
+async function createReplayChecker(
+  choice: RecoveryChain,
+  logs: readonly StoppedNodeLog[],
+  from: LogIndex,
+  { genesis, verifier, machine, database, onWarning }: ChainReplayDeps,
+): Promise<ReplayChecker | null> {
+  if (onWarning === undefined) return null;
+  const checker = new ReplayChecker({
+    isBuiltIn: customStateMachineName(genesis.document.service, machine.name) === undefined,
+    records: () => readStateRecords(database),
+    onWarning,
+  });
+  for (const { snapshot } of logs) if (snapshot !== null) checker.expect(snapshot.checkpoints);
+  for await (const entries of readChain(choice, from, verifier))
+    for (const { content } of entries)
+      if (content.kind === 'checkpoint') checker.expect(content.checkpoints);
+  return checker;
 }
 
 /**
@@ -105,7 +146,7 @@ async function restoreSnapshot(
   throw new BackupError(
     'unreadable',
     log.path,
-    `begins above entry ${from}, and no given directory has the complete state at that entry. Add the directories of other nodes`,
+    `begins above entry ${from}, and no given directory has the complete state at that entry: a file in snapshots is missing or damaged. Add the directories of other nodes`,
   );
 }
 

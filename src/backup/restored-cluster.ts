@@ -72,8 +72,8 @@ export async function writeRestoredCluster(
 }
 
 /**
- * Writes the snapshot with which a restored cluster begins into the node directory `home`. W16: `laterMs` is how long
- * the old cluster may have kept running after the timestamp of `entry`.
+ * Writes the snapshot with which a restored cluster begins into the node directory `home`, and deletes any other.
+ * W16: `laterMs` is how long the old cluster may have kept running after the timestamp of `entry`.
  */
 export async function writeRestoredState(
   home: string,
@@ -85,16 +85,15 @@ export async function writeRestoredState(
   }: Pick<RestoredClusterOptions, 'onProgress'> & { readonly laterMs?: number },
 ): Promise<RestoreProposal> {
   const { header } = entry;
-  const writer = new SnapshotPartWriter(
-    await FileSnapshotPartStore.open(join(home, SNAPSHOTS_DIRECTORY)),
-    digest,
-  );
+  const store = await FileSnapshotPartStore.open(join(home, SNAPSHOTS_DIRECTORY));
+  const writer = new SnapshotPartWriter(store, digest);
   const elapsedMs = Math.max(0, header.timestamp - origin.last.header.timestamp) + laterMs;
   for await (const records of restoredStateRecords(origin, genesis.document.service, elapsedMs)) {
     await writer.add(records);
     onProgress?.(writer.bytes, origin.bytes);
   }
   const { snapshot } = await writer.end({ header, stateDigest: origin.stateDigest });
+  await store.keep(new Set(writer.parts));
   return { genesis, entry, snapshot };
 }
 

@@ -51,6 +51,23 @@ export async function requireRegularFiles(directory: string): Promise<void> {
   for (const name of FOLDERS) await checkFolder(join(directory, name));
 }
 
+/**
+ * Whether a directory is a backup, or has the log of a node; null if neither. The two prove different things, so all
+ * commands must take a directory for the same kind.
+ *
+ * @throws BackupError `unsupported` if it is both; DiskError
+ */
+export async function sourceKindOf(directory: string): Promise<'backup' | 'log' | null> {
+  const isBackup = (await statOf(join(directory, BACKUP_PROOF_FILE)))?.isDirectory() === false;
+  if ((await statOf(join(directory, 'log'))) === null) return isBackup ? 'backup' : null;
+  if (!isBackup) return 'log';
+  throw new BackupError(
+    'unsupported',
+    directory,
+    `has both the file '${BACKUP_PROOF_FILE}' of a backup and the folder 'log' of a node. No command makes such a directory: use another copy, or move away the one that you added yourself`,
+  );
+}
+
 async function checkFile(path: string, bytesMax: number): Promise<void> {
   const found = await statOf(path);
   // A directory is harmless here, because reading it fails.

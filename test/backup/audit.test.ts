@@ -22,7 +22,7 @@ import { restoreCluster } from '../../src/server/restore/restore-cluster.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { encodeCompactionRecord } from '../../src/wire/record.ts';
 import { openNodeDatabase, type NodeDatabase } from '../../src/storage/databases.ts';
-import { TERM_RECORD } from '../../src/storage/log-records.ts';
+import { encodeLogRecord, TERM_RECORD } from '../../src/storage/log-records.ts';
 import { SafeLevelDb } from '../../src/storage/leveldb/safe-level.ts';
 import { flushMemtable } from '../../src/storage/restore-state.ts';
 import { freeAddressFlags, BackupFixture } from './backup-fixture.ts';
@@ -56,7 +56,8 @@ function contentOf(directory: string): readonly (readonly [string, string])[] {
 test('a correct node: the report lists the checks, and nothing changes', async () => {
   const before = contentOf(stage.cwd);
   const out = await stage.do('audit', node());
-  expect(out).toMatch(/^holds: entries \d+ to (?<last>\d+) of node1, with 3 requests of clients/u);
+  expect(out).toMatch(/^holds: the log of node1, not a backup\nthe last entry that a quorum/u);
+  expect(out).toMatch(/^entries \d+ to \d+ of node1, with 3 requests of clients/mu);
   expect(out).toMatch(/the state after entry \d+ is signed by node1\n/u);
   const last = /to (?<last>\d+) of/u.exec(out)?.groups?.['last'];
   expect(out).toContain(
@@ -75,7 +76,7 @@ test('a disk that has no room for the replayed state is named', async () => {
 
 test('a correct backup', async () => {
   const out = await stage.do('audit', backup());
-  expect(out).toMatch(/^holds: the state after entry \d+, of .* in 1 part\n/u);
+  expect(out).toMatch(/^holds: a backup of the state after entry \d+, of .* in 1 part\n/u);
   expect(out).toContain('signed by node1, 1 of 1 voters of epoch 0');
 });
 
@@ -254,6 +255,14 @@ test.each<[string, DatabaseChange]>([
 test('an audit names a damaged promise, and what the operator must do', async () => {
   const { err } = await auditWith((log) => put(log, TERM_RECORD.key, Uint8Array.of(1)), 'log');
   expect(err).toMatch(/"unreadable".*changed: the term record .* only with a new key/u);
+});
+
+test('E5: an audit fails for a node that has halted, although its log is valid', async () => {
+  const halt = { type: 'halt', code: 'forked', text: 'Forked.', proof: [] } as const;
+  const [key, value] = encodeLogRecord(halt, nativeDigest);
+  const { code, err } = await auditWith((log) => put(log, key, value!), 'log');
+  expect(code).not.toBe(0);
+  expect(err).toContain('this node halted (forked)');
 });
 
 test('B4: a restore from a truncated log begins with its snapshot', async () => {

@@ -1,17 +1,25 @@
 /** B4: tests which chain a restore chooses from the remaining logs. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { chooseRecoveryChain, type RecoveryChain } from '../../src/backup/recovery-chain.ts';
+import { describeOmittedEntries, describePossibleLoss } from '../../src/backup/lost-writes.ts';
+import { requireWithinEpochs } from '../../src/backup/former-keys.ts';
+import { verifyStoredEpochs } from '../../src/backup/proven-snapshot.ts';
 import { findMissingVoters } from '../../src/backup/recovery.ts';
 import {
   readStoppedNodeLog,
   type StoppedNodeLogCopy,
   type StoppedNodeLog,
 } from '../../src/backup/offline-log.ts';
-import { electionBaseOf, type CommitCertificate } from '../../src/consensus/model/certificate.ts';
+import {
+  electionBaseOf,
+  type CommitCertificate,
+  type EpochProof,
+} from '../../src/consensus/model/certificate.ts';
 import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { Epoch, Hash, LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import type { StoreRecord } from '../../src/consensus/model/record.ts';
-import { entryKey } from '../../src/storage/log-records.ts';
+import { readLogValue } from '../../src/storage/log-database.ts';
+import { encodeLogRecord, entryKey, LOG_METADATA_RECORD } from '../../src/storage/log-records.ts';
 import {
   batchOf,
   bundleOf,
@@ -93,6 +101,9 @@ test('entries without the signatures of clients or of a quorum are left out', as
       await stoppedLogOf(3, [...CHAIN, end], termRecord(9)),
     );
     expect(choice.last.hash).toBe(last.hash);
+    expect(describeOmittedEntries(choice)).toEqual([
+      expect.stringContaining('entries from 8 on are left out'),
+    ]);
   }
 });
 
@@ -213,4 +224,126 @@ test('two logs that end an epoch with different entries prove a fork', async () 
   await expect(choose(await endedBy(2), await endedBy(3))).rejects.toMatchObject({
     code: 'forked',
   });
+});
+
+/** The proof of epoch 1, if a change follows the entry `index`. */
+function proofAfter(index: number): EpochProof {
+  const entry = entryOn(itemAt(CHAIN, index - 2), signedChange(index));
+  return { entry, headers: [], certificate: certificateOf(cluster, 'commit', [entry]) };
+}
+
+function logEndedBy(node: number, proof: EpochProof, ...records: readonly StoreRecord[]) {
+  const entries = [...CHAIN.slice(0, proof.entry.header.index - 2), proof.entry];
+  return stoppedLogOf(node, entries, { type: 'epoch', proof }, ...records);
+}
+
+test('E5: a different end of an epoch is named as the fork, even below the beginning of the chosen log', async () => {
+  const fields = { epoch: 0 as Epoch, snapshot: 'ab'.repeat(32) as Hash, keepsFrom: 1 as LogIndex };
+  const base = itemAt(CHAIN, 4);
+  const checkpoints = cluster.quorum.map((node) =>
+    cluster.signer(node).sign({ kind: 'checkpoint', ...fields, ...positionOf(base) }),
+  );
+  const record = { header: base.header, checkpoints };
+  const early = proofAfter(3);
+  await expect(
+    choose(
+      await logEndedBy(2, proofAfter(7), { type: 'base', record }),
+      await logEndedBy(3, early),
+    ),
+  ).rejects.toThrow(`does not follow entry 4, ${early.entry.hash}`);
+});
+
+test('the signed time is that of the highest certificate on the chain', async () => {
+  const signedOf = async (...records: readonly StoreRecord[]) =>
+    (await choose(await stoppedLogOf(2, CHAIN, ...records))).signed;
+  const [committed, prepared] = [itemAt(CHAIN, 1), itemAt(CHAIN, 3)];
+  expect(await signedOf()).toEqual(cluster.genesis.header);
+  expect(await signedOf(committedRecord([committed]))).toEqual(committed.header);
+  expect(await signedOf(committedRecord([committed]), preparedRecord([prepared]))).toEqual(
+    prepared.header,
+  );
+});
+
+describe('B2: uncommitted entries, if their epoch is known to have ended with entry 6', () => {
+  const proof = proofAfter(5);
+  const known = [
+    { path: 'epochs.json', epochs: verifyStoredEpochs('', [proof], verificationContext) },
+  ];
+  const restoreFrom = async (...copies: readonly StoppedNodeLogCopy[]): Promise<number> => {
+    const { prefixes, last } = await choose(...copies);
+    requireWithinEpochs(prefixes, known);
+    return last.header.index;
+  };
+  const below = CHAIN.slice(0, 4);
+
+  test('are refused after that end, by index or by time', async () => {
+    const timestamp = proof.entry.header.timestamp + 1;
+    const redated = entryOn(itemAt(CHAIN, 2), batchOf(requestOf(cluster)), { timestamp });
+    for (const entries of [CHAIN, CHAIN.slice(0, 5), [...CHAIN.slice(0, 3), redated]])
+      await expect(restoreFrom(await stoppedLogOf(2, entries))).rejects.toThrow(
+        'this epoch had already ended, with entry 6',
+      );
+  });
+
+  test('are kept up to that end, and so is an entry that opens a term above it', async () => {
+    const base = electionBaseOf(certificateOf(cluster, 'prepare', [proof.entry]));
+    const opening = termEntryOn(cluster, proof.entry, 2, base);
+    expect(await restoreFrom(await stoppedLogOf(2, below))).toBe(5);
+    expect(await restoreFrom(await stoppedLogOf(2, [...below, proof.entry, opening]))).toBe(7);
+  });
+
+  test('of a node that was cut off do not prevent a restore from the others', async () => {
+    const cutOff = await stoppedLogOf(2, CHAIN);
+    expect(await restoreFrom(cutOff, await logEndedBy(3, proof))).toBe(6);
+  });
+});
+
+describe('G5: a log that has lost the proof of its epoch', () => {
+  const proof = proofAfter(7);
+  const opening = entryOn(
+    proof.entry,
+    { kind: 'term', bundle: bundleOf(cluster, 1) },
+    { epoch: 1 },
+  );
+
+  /** With `isWriteLost`, the first record is as it was before the write of the proof. */
+  async function withoutProof(isWriteLost = false): Promise<StoppedNodeLogCopy> {
+    const copy = await logEndedBy(2, proof, { type: 'entry', entry: opening });
+    const batch = copy.database.batch();
+    batch.del(encodeLogRecord({ type: 'epoch', proof }, cluster.context.digest)[0]);
+    const { database: earlier } = await stoppedLogOf(2, []);
+    const { key } = LOG_METADATA_RECORD;
+    if (isWriteLost) batch.put(key, (await readLogValue(earlier, key))!);
+    await batch.write({ sync: false });
+    return { ...copy, damage: isWriteLost ? 'a sector is lost' : null };
+  }
+
+  test.each([false, true])('is refused as damaged (with its first record: %s)', async (isLost) => {
+    await expect(choose(await withoutProof(isLost))).rejects.toThrow('proof of epoch 1 is missing');
+  });
+
+  test("gets it from its own epochs.json, or from another node's", async () => {
+    const other = { ...(await stoppedLogOf(3, [])), proofs: [proof] };
+    for (const copies of [
+      [{ ...(await withoutProof(true)), proofs: [proof] }],
+      [await withoutProof(), other],
+    ])
+      expect((await choose(...copies)).epochs.configuration.epoch).toBe(1);
+  });
+});
+
+test('a write may be lost unless f+1 current voters have complete logs', () => {
+  const { members } = cluster.configuration;
+  const logOf = (at: number, isComplete = true, keyOf = at) => {
+    const { id } = itemAt(members, at);
+    return { node: id, owner: { id, publicKey: itemAt(members, keyOf).publicKey }, isComplete };
+  };
+  const lossWith = (...logs: readonly ReturnType<typeof logOf>[]) =>
+    describePossibleLoss([cluster.configuration], logs);
+  const { id } = itemAt(members, 1);
+  expect(lossWith(logOf(0), logOf(1))).toBeNull();
+  expect(lossWith(logOf(0), logOf(1, false), logOf(2))).toBeNull();
+  expect(lossWith(logOf(0), logOf(1, false))).toContain(`the log of ${id} may be incomplete`);
+  for (const second of [logOf(0), logOf(1, true, 2)])
+    expect(lossWith(logOf(0), second)).toContain(`no current log of ${id}, `);
 });

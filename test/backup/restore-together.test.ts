@@ -75,6 +75,44 @@ test('every step asks to compare the fingerprint, which shows a forwarder who ha
   expect(honest).not.toContain(await fingerprintAt('node1'));
 });
 
+test('a run that signs a new fingerprint completes nothing, even one that an earlier run signed', async () => {
+  const fingerprintIn = ({ err }: { err: string }) => /^fingerprint \w+$/mu.exec(err)![0];
+  const forged = ['node1', 'false2', 'false3', 'node4'];
+  for (const name of ['2', '3']) {
+    const line = await request(`node${name}`, at(`false${name}`), `node${name}.example:7101`);
+    writeFileSync(at(`false${name}.json`), line);
+  }
+  for (const party of ['false2', 'false3']) await fromBackup(party, ...files(forged));
+  for (const party of ['node2', 'node3']) await fromBackup(party, ...files());
+
+  // Each run has the signatures of a quorum.
+  const runs = [];
+  for (const names of [NODE_NAMES, forged, NODE_NAMES, forged, NODE_NAMES]) {
+    runs.push(await fromBackup('node1', ...files(names)));
+    expect(existsSync(at('node1/genesis.json'))).toBe(false);
+  }
+  expect(new Set(runs.map(fingerprintIn)).size).toBe(2);
+  const isWarned = ({ err }: { err: string }) => err.includes('the fingerprint has changed');
+  expect(runs.map(isWarned)).toEqual([false, true, true, true, true]);
+  const repeated = await fromBackup('node1', ...files());
+  expect([isWarned(repeated), repeated.out]).toEqual([false, '']);
+  expect(repeated.err).toContain('that is a quorum');
+});
+
+test('init warns if a repetition changes the fingerprint', async () => {
+  const init = async () => (await stage.run('init', at('node1'), ...files())).err;
+  for (const _ of ['first', 'repeated']) expect(await init()).not.toContain('comparison is void');
+  writeFileSync(at('node4.json'), await request('node4', at('thief'), 'node4.example:7101'));
+  expect(await init()).toMatch(/^warning: this replaces .* comparison is void: .*node4/mu);
+});
+
+test('a backup is not overwritten as the new directory', async () => {
+  cpSync(stage.path('backup'), at('node1'), { recursive: true });
+  const { code, err } = await restore('node1', [at('node1')], ...files());
+  expect([code, err]).toEqual([8, expect.stringContaining('is a backup, which this would')]);
+  await stage.do('audit', at('node1'));
+});
+
 test('no old key is erased before the party could compare the fingerprint', async () => {
   cpSync(stage.path('node1'), at('stopped'), { recursive: true });
   for (const party of ['node2', 'node3']) await restore(party, [at('stopped')], ...files());

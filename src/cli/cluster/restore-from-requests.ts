@@ -13,6 +13,7 @@ import {
   type RestoreSignatures,
 } from '../../backup/restore-proposal.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
+import { sourceKindOf } from '../../backup/special-files.ts';
 import { fromHex, toHex, shortHex } from '../../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../../base/json.ts';
 import { formatBytes, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
@@ -28,15 +29,18 @@ import {
   type ClusterToRestore,
 } from '../../server/restore/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
+import { SNAPSHOTS_DIRECTORY } from '../../storage/data-directory.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { readKeyFile } from '../../storage/key-files.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
+import { FileSnapshotPartStore } from '../../storage/part-files.ts';
 import { firstFingerprint } from '../../wire/fingerprint.ts';
 import { checkGenesis, type Genesis, type GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
 import type { CliContext } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
+import { formatEntryTime } from '../output/restore-source.ts';
 import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { joinLines } from '../output/text.ts';
 import { displayPath } from './files.ts';
@@ -96,10 +100,13 @@ export async function restoreFromJoinRequests(
   const theirs = parties.consents.map(([location, text]) => parseSigned(location, text));
   const home = await openParticipantDirectory(target, displayPath(target, cli.cwd));
   refuseWithoutNode(home);
+  if ((await sourceKindOf(target)) === 'backup')
+    throw new CliError('environment', `${home.shown} is a backup, which this would overwrite`, {
+      code: 'directory-exists',
+      hint: 'run tangaroa join in a new directory, and name that with --to',
+    });
   await using line = new ProgressLine(err);
-  const origin = await source.origin(
-    (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
-  );
+  const origin = await buildOrigin(cli, source, line);
   // V1: the seed makes the cluster id depend on the restored data. A party that repeats the command with other data
   // then signs for another cluster, which is not equivocation.
   const seed = `${origin.genesis.clusterId} ${origin.last.hash} ${origin.machine}`;
@@ -118,6 +125,9 @@ export async function restoreFromJoinRequests(
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
   const entry = buildRestoredClusterEntry(genesis, origin.last, genesis.document.createdMs, reason);
+  // The directory holds only the snapshot that the previous run signed. The files cannot show which one that was,
+  // because their forwarder can repeat the party's older lines.
+  const earlier = await FileSnapshotPartStore.existing(path.join(target, SNAPSHOTS_DIRECTORY));
   const founding = await writeRestoredState(target, { genesis, entry }, origin, {
     laterMs: TIME_MARGIN_MS,
     onProgress: (bytes) => void line.draw(() => `${formatBytes(bytes)} of the state`),
@@ -127,12 +137,14 @@ export async function restoreFromJoinRequests(
   const { name, secretKey } = await readKeyFile(path.join(target, NODE_KEY_FILE), 'node');
   const own = {
     ...signRestoreProposal(founding, name as NodeId, secretKey),
-    after: endOf(origin),
+    after: endOf(origin, source),
     genesis,
   };
   const equal = theirs.filter((each) => verifyRestoreSignatures(founding, each));
-  const isFirstRun = equal.every(({ signer }) => signer !== own.signer);
-  if (isFirstRun) await cli.out.write(formatSigned(own));
+  const ownLines = theirs.filter(({ signer }) => signer === own.signer);
+  const isRepeated =
+    earlier.has(founding.snapshot) && ownLines.some((each) => equal.includes(each));
+  if (!isRepeated) await cli.out.write(formatSigned(own));
   const consents = new Map([...equal, own].map((each) => [each.signer, each]));
   // The parties that signed something else. A party that has repeated the command has several lines, and only its last
   // line counts.
@@ -146,19 +158,38 @@ export async function restoreFromJoinRequests(
     joinLines([
       ...genesisWarnings(parties, genesis),
       ...[...others.values()].map((each) => disagreement(own, each)),
+      ...(isRepeated ? [] : changedFingerprintWarning(own, ownLines, equal)),
       `${formatList([...consents.keys()].sort())} signed the state after ${own.after}`,
     ]),
   );
   const again = `${COMPARE_FINGERPRINT_STEP}. If all match, append the line on standard output to your file, send that to all other parties, and run this again with their new files`;
   if (missing > 0) return printSteps(cli, [`more signatures are needed: ${missing}`, again]);
-  // The other signatures may all be the forwarder's, so no key is erased before the party could compare.
-  if (isFirstRun && consents.size > 1 && source.recovery !== null)
-    return printSteps(cli, [`${again}. That erases the keys of the old nodes that you named`]);
+  // The other signatures may all be the forwarder's, so nothing is completed before the party could compare.
+  if (!isRepeated && consents.size > 1) {
+    const erases = source.recovery && '. That erases the keys of the old nodes that you named';
+    return printSteps(cli, [`${again}${erases ?? ''}`]);
+  }
 
   const notes = await takeOver(cli, source, genesis, { target, old });
   await saveGenesisAndEpochs(home, genesis, []);
   await createRestoredLog(target, certified, origin);
   await printSteps(cli, [...notes, 'that is a quorum', startStep(cli, home)]);
+}
+
+/** Builds the state from which the new cluster starts, and prints the warnings of a replay. */
+export async function buildOrigin(
+  { err }: CliContext,
+  source: RestoreSource,
+  line: ProgressLine,
+): Promise<RestoreInput> {
+  const warnings: string[] = [];
+  const origin = await source.origin({
+    onProgress: (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
+    onWarning: (text) => void warnings.push(`warning: ${text}`),
+  });
+  await line.clear();
+  if (warnings.length > 0) await err.write(joinLines(warnings));
+  return origin;
 }
 
 function printSteps({ err }: CliContext, steps: readonly string[]): Promise<void> {
@@ -228,18 +259,36 @@ export function restoredGenesis(
   return genesisFromRequests(flags, parties, { ...inheritedSettings(flags, source), known, seed });
 }
 
-function endOf({ last: { header, hash } }: RestoreInput): string {
-  const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
-  return `entry ${header.index} (${shortHex(hash)}), of ${time}`;
+/** B4: omits the time of a log's last entry, because the holder of the log can choose it. */
+function endOf({ last: { header, hash } }: RestoreInput, { recovery }: RestoreSource): string {
+  const time = recovery === null ? `, of ${formatEntryTime(header)}` : '';
+  return `entry ${header.index} (${shortHex(hash)})${time}`;
 }
 
-function disagreement(own: SignatureLine, other: ReceivedLine): string {
+function describeDifferences(own: SignatureLine, other: ReceivedLine): string {
   const sources =
     own.after === other.after ? [] : [`its source ends with ${sanitizeRemoteText(other.after)}`];
   const found = [...sources, ...genesisDifferences(own.genesis, other.genesis)];
   const why =
     found.join('; ') || 'its line was modified, or its source names a different state machine';
-  return `warning: ${other.signer} signed a different restore proposal: ${why} (according to ${other.location})`;
+  return `${why} (according to ${other.location})`;
+}
+
+function disagreement(own: SignatureLine, other: ReceivedLine): string {
+  return `warning: ${other.signer} signed a different restore proposal: ${describeDifferences(own, other)}`;
+}
+
+/** `earlier` are the lines in the party's own name. */
+function changedFingerprintWarning(
+  own: SignatureLine,
+  earlier: readonly ReceivedLine[],
+  equal: readonly ReceivedLine[],
+): readonly string[] {
+  const other = earlier.findLast((each) => !equal.includes(each));
+  if (other === undefined) return [];
+  return [
+    `warning: the fingerprint has changed since you signed, so your earlier comparison is void: ${describeDifferences(own, other)}`,
+  ];
 }
 
 function formatSigned({ signer, response, checkpoint, after, genesis }: SignatureLine): string {

@@ -1,12 +1,12 @@
 /** `tangaroa audit`. */
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { auditBackup } from '../../backup/audit-log.ts';
 import { auditNode, type NodeAuditResult } from '../../backup/audit-node.ts';
 import type { Backup } from '../../backup/backup-directory.ts';
 import { ForgeryError } from '../../backup/forgeries.ts';
-import { UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
+import { sourceKindOf, UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { formatBytes, formatList, groupDigits, sanitizeRemoteText } from '../../base/text.ts';
 import { temporaryFileName } from '../../platform/make-directory.ts';
 import { createNodeStateMachine } from '../../server/machine/hosted-machine.ts';
@@ -17,6 +17,7 @@ import type { CliContext, CliCommand } from '../command.ts';
 import { CLUSTER_FLAG, JSON_FLAG, type JsonFlags, type ClusterFlags } from '../flags.ts';
 import type { JsonObject } from '../output/encode.ts';
 import { ProgressLine } from '../output/progress.ts';
+import { describeSignedEnd, formatEntryTime, sourceFields } from '../output/restore-source.ts';
 import { pluralize, joinLines, printResult, verifiedLabel } from '../output/text.ts';
 
 const EXAMPLES = `
@@ -35,12 +36,19 @@ type AuditOutput = readonly [JsonObject, readonly string[]];
 
 function describeBackup({ manifest, checkpoints, epochs, genesis, machine }: Backup): AuditOutput {
   const { header, bytes, parts } = manifest;
-  const time = new Date(header.timestamp).toISOString().replace(/\.\d+/u, '');
+  const time = formatEntryTime(header);
   const epoch = checkpoints[0]?.statement.epoch ?? 0;
   const signers = checkpoints.map(({ signer }) => signer);
   const { voters } = epochs.configurationOf(epoch as never);
-  const fields = { index: `${header.index}`, time, bytes, parts: parts.length, signers };
-  const held = `the state after entry ${header.index}, of ${time}, ${formatBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
+  const fields = {
+    ...sourceFields('backup', header, header.index),
+    index: `${header.index}`,
+    time,
+    bytes,
+    parts: parts.length,
+    signers,
+  };
+  const held = `a backup of the state after entry ${header.index}, of ${time}, ${formatBytes(bytes)} in ${pluralize(parts.length, 'part')}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters.length} voters of epoch ${epoch}`;
   const own = customStateMachineName(genesis.document.service, machine);
   const made =
@@ -54,7 +62,9 @@ function describeNode(result: NodeAuditResult): AuditOutput {
   const { node, from, to, certified, requests, certificates, epoch, snapshot, state } = result;
   const checked = `${pluralize(requests, 'request')} of clients and ${pluralize(certificates, 'certificate')}`;
   const signers = (snapshot?.checkpoints ?? []).map(({ signer }) => signer);
+  const { index: last } = result.last.header;
   const fields = {
+    ...sourceFields('log', result.signed, last),
     node,
     from: `${from}`,
     to: `${to}`,
@@ -65,14 +75,17 @@ function describeNode(result: NodeAuditResult): AuditOutput {
     snapshot: snapshot && { index: `${snapshot.index}`, signers },
     state: typeof state === 'number' ? `${state}` : null,
   };
-  const held =
+  const held = [
+    `the log of ${node}, not a backup`,
+    describeSignedEnd(result.signed, last),
     to < from
-      ? `the log of ${node}, which has no entries after index ${to}`
-      : `entries ${from} to ${to} of ${node}, with ${checked}`;
+      ? `no entries after index ${to}`
+      : `entries ${from} to ${to} of ${node}, with ${checked}`,
+  ];
   const signed =
     snapshot && `the state after entry ${snapshot.index} is signed by ${formatList(signers)}`;
   const reach = `certified up to entry ${certified}, in epoch ${epoch}`;
-  return [fields, [held, reach, ...(signed === null ? [] : [signed]), describeState(state)]];
+  return [fields, [...held, reach, ...(signed === null ? [] : [signed]), describeState(state)]];
 }
 
 function describeState(state: NodeAuditResult['state']): string {
@@ -114,7 +127,7 @@ async function audit(cli: CliContext<ClusterFlags & JsonFlags>, directory: strin
   const target = path.resolve(cli.cwd, directory);
   const shown = displayPath(target, cli.cwd);
   await using line = new ProgressLine(cli.err);
-  const isNode = existsSync(path.join(target, 'log'));
+  const isNode = (await sourceKindOf(target)) === 'log';
   const audited = isNode
     ? await auditNode(target, {
         scratch: scratchDirectoryFor(target),
@@ -139,7 +152,14 @@ async function audit(cli: CliContext<ClusterFlags & JsonFlags>, directory: strin
     `of the cluster ${name}, id ${genesis.clusterId.slice(0, 16)}`,
   ]);
   const verdict = `${verifiedLabel(cli.out)}: ${text}`;
-  await printResult(cli, { directory: shown, ...fields, ...cluster }, verdict, warnings);
+  const uncounted = 'node' in audited ? audited.uncounted : null;
+  const notes = [...warnings, ...(uncounted === null ? [] : [`warning: ${shown}: ${uncounted}`])];
+  await printResult(
+    cli,
+    { directory: shown, ...fields, ...cluster, warnings: notes },
+    verdict,
+    notes,
+  );
 }
 
 export function registerCliCommands(program: CliCommand): void {

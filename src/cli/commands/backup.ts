@@ -11,6 +11,7 @@ import { cliHandlerWithClient, type CliSession } from '../cluster/session.ts';
 import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
+import { formatEntryTime } from '../output/restore-source.ts';
 import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { printResult } from '../output/text.ts';
 
@@ -61,7 +62,7 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     );
     await line.clear();
     const { index, timestamp, bytes, newBytes } = taken;
-    const time = new Date(timestamp).toISOString().replace(/\.\d+/u, '');
+    const time = formatEntryTime({ timestamp });
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
     const text = `the state after entry ${index}, of ${time}: ${formatBytes(bytes)}, of which ${formatBytes(newBytes)} are new\n`;
     const sealing = readSealingStatus(cluster, client.known);

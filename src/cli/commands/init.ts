@@ -181,10 +181,15 @@ async function initFromRequests(
         hint: 'give the directory in which tangaroa join created your keys',
       },
     );
-  await saveGenesisAndEpochs(home, genesis, []);
+  const replaced = await saveGenesisAndEpochs(home, genesis, []);
   const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
   await printResult(cli, { directory: home.shown, ...fields }, text, [
     ...genesisWarnings(parties, genesis),
+    ...(replaced === null
+      ? []
+      : [
+          `warning: this replaces the cluster ${replaced}, so your earlier comparison is void: ${genesisDifferences(genesis, former).join('; ') || 'the keys or the flags differ'}`,
+        ]),
     `${COMPARE_FINGERPRINT_STEP}. If one differs, add --compare with its genesis.json to see why`,
     hasNode
       ? `once all fingerprints match: ${cli.program} start ${shellQuote(home.shown)}`

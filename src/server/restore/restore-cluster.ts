@@ -9,6 +9,8 @@ import {
   type RestoredClusterOptions,
 } from '../../backup/restored-cluster.ts';
 import { checkFormerKeys } from '../../backup/former-keys.ts';
+import { describeOmittedEntries } from '../../backup/lost-writes.ts';
+import type { ClusterRecovery } from '../../backup/recovery.ts';
 import { requireSameCluster } from '../../backup/proven-snapshot.ts';
 import { roleHasPrivilege } from '../../base/role.ts';
 import { notSentError } from '../../client/errors.ts';
@@ -55,9 +57,7 @@ export async function restoreCluster(
     );
   const { warnings } = await checkFormerKeys(source, old);
   for (const warning of warnings) process.emitWarning(warning, { code: 'TANGAROA_FORMER_KEYS' });
-  for (const log of recovery?.logs ?? [])
-    for (const warning of log.warnings)
-      process.emitWarning(`${log.node}: ${warning}`, { code: 'TANGAROA_RESTORED_LOG' });
+  if (recovery !== null) for (const warning of logWarningsOf(recovery)) warnOfLog(warning);
   const known = clientsKeptByRestore(source, []);
   const nodes = votersKeptByRestore(source);
   const unknownNode = Object.keys(addresses).find((id) => !nodes.some((node) => node.id === id));
@@ -89,7 +89,8 @@ export async function restoreCluster(
     await writeClusterFiles(staging, cluster);
     await copyClusterSecrets(old, staging, known);
     const administrator = await administratorIn(staging, cluster.genesis, old);
-    await writeRestoredCluster(staging, cluster, await source.origin(), { administrator });
+    const origin = await source.origin({ onWarning: warnOfLog });
+    await writeRestoredCluster(staging, cluster, origin, { administrator });
     await recovery?.retire();
   });
   const clientIds = changedClientIds(configuration, cluster.genesis.configuration);
@@ -101,6 +102,18 @@ export async function restoreCluster(
   return Object.defineProperty({ ...cluster.genesis, clientIds }, 'clientIds', {
     enumerable: false,
   });
+}
+
+function logWarningsOf({ logs, choice, possibleLoss }: ClusterRecovery): readonly string[] {
+  return [
+    ...logs.flatMap(({ node, warnings }) => warnings.map((warning) => `${node}: ${warning}`)),
+    ...[choice, ...choice.others].flatMap(describeOmittedEntries),
+    ...(possibleLoss === null ? [] : [possibleLoss]),
+  ];
+}
+
+function warnOfLog(warning: string): void {
+  process.emitWarning(warning, { code: 'TANGAROA_RESTORED_LOG' });
 }
 
 /** Finds the key that signs for the new cluster: that of any administrator whose key was copied. */

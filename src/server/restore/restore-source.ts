@@ -1,13 +1,13 @@
 /** Reads the source of a restored cluster: a backup, or the directories of the remaining nodes (B4). */
-import { existsSync } from 'node:fs';
-import path from 'node:path';
 import { openBackup } from '../../backup/backup-directory.ts';
 import { BackupError } from '../../backup/backup-error.ts';
 import type { SignedPrefix } from '../../backup/former-keys.ts';
-import { BACKUP_PROOF_FILE } from '../../backup/special-files.ts';
+import type { ReplayListeners } from '../../backup/replay-chain.ts';
+import { sourceKindOf } from '../../backup/special-files.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { openClusterRecovery, type ClusterRecovery } from '../../backup/recovery.ts';
-import { quoteValue } from '../../base/text.ts';
+import { quoteValue, sanitizeRemoteText } from '../../base/text.ts';
+import type { EntryHeader } from '../../consensus/model/header.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import type { Machine } from '../../machine/api.ts';
 import type { RawMachine } from '../../machine/raw.ts';
@@ -26,13 +26,12 @@ export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
   readonly prefixes: readonly SignedPrefix[];
   /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
+  /** The last entry that voters have signed. In a backup, that is the last of all. */
+  readonly signed: EntryHeader;
   /** The recovered logs of nodes; null for a backup. */
   readonly recovery: ClusterRecovery | null;
-  /**
-   * Returns the state from which the new cluster starts. While it executes log entries, it calls `onProgress` with the
-   * current index and the last one.
-   */
-  origin(onProgress?: (index: number, last: number) => void): Promise<RestoreInput>;
+  /** Returns the state from which the new cluster starts. It calls the `listeners` only if it executes a log. */
+  origin(listeners?: ReplayListeners): Promise<RestoreInput>;
 }
 
 /**
@@ -47,10 +46,8 @@ export async function openRestoreSource(
   machine?: Machine | RawMachine,
 ): Promise<RestoreSource> {
   const [first = ''] = paths;
-  if (
-    paths.length === 1 &&
-    (existsSync(path.join(first, BACKUP_PROOF_FILE)) || !existsSync(path.join(first, 'log')))
-  ) {
+  const kinds = await Promise.all(paths.map(sourceKindOf));
+  if (paths.length === 1 && kinds[0] !== 'log') {
     const origin = await openBackup(first);
     const own = customStateMachineName(origin.genesis.document.service, origin.machine);
     if (machine !== undefined && own !== machine.name)
@@ -63,12 +60,13 @@ export async function openRestoreSource(
       ...origin,
       ownMachine: own,
       index: origin.last.header.index,
+      signed: origin.last.header,
       recovery: null,
       origin: () => Promise.resolve(origin),
       [Symbol.asyncDispose]: () => Promise.resolve(),
     };
   }
-  const backup = paths.find((each) => existsSync(path.join(each, BACKUP_PROOF_FILE)));
+  const backup = paths[kinds.indexOf('backup')];
   if (backup !== undefined)
     throw new BackupError(
       'unsupported',
@@ -85,16 +83,19 @@ export async function openRestoreSource(
     epochs: choice.epochs,
     prefixes: choice.prefixes,
     index: choice.last.header.index,
+    signed: choice.signed,
     recovery,
-    origin: (onProgress) => {
+    origin: (listeners) => {
       if (own !== machine?.name)
         throw new BackupError(
           'unsupported',
           first,
-          `has commands of the custom state machine ${recovery.machine}: call restore() from a program that has that state machine`,
+          own === undefined
+            ? "has no custom state machine, because the file 'machine' is missing. If the cluster had one, copy that file, too. Otherwise omit the option 'machine'"
+            : `has commands of the custom state machine ${sanitizeRemoteText(own)}, according to the file 'machine': call restore() from a program that has that state machine`,
         );
       const executing = createNodeStateMachine(machine, genesis.document, { log: () => undefined });
-      return recovery.origin(executing, onProgress);
+      return recovery.origin(executing, listeners);
     },
     [Symbol.asyncDispose]: () => recovery[Symbol.asyncDispose](),
   };
