@@ -1,5 +1,6 @@
 /** A folder with the package installed, in which tests run programs. */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -7,6 +8,10 @@ import { promisify } from 'node:util';
 import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 
 const exec = promisify(execFile);
+
+async function interrupt(child: ChildProcess): Promise<void> {
+  if (child.kill('SIGINT')) await once(child, 'exit');
+}
 
 export class Folder implements Disposable {
   readonly path: string = mkdtempSync(path.join(tmpdir(), 'tangaroa-example-'));
@@ -37,12 +42,12 @@ export class Folder implements Disposable {
     return this.run(CLI_MAIN_PATH, ...args);
   }
 
-  /** Starts a program that runs until the end of the test. Resolves once its output matches `wanted`. */
+  /** Starts a program. Once its output matches `wanted`, this resolves with a function that stops it early. */
   async start(
     wanted: RegExp,
     args: readonly string[],
     onText: (text: string) => void = () => undefined,
-  ): Promise<void> {
+  ): Promise<() => Promise<void>> {
     const child = spawn(process.execPath, args, { cwd: this.path });
     this.#processes.push(child);
     let said = '';
@@ -50,7 +55,7 @@ export class Folder implements Disposable {
       const hear = (text: Buffer): void => {
         said += text.toString();
         onText(text.toString());
-        if (wanted.test(said)) resolve();
+        if (wanted.test(said)) resolve(() => interrupt(child));
       };
       child.stdout.on('data', hear);
       child.stderr.on('data', hear);
@@ -60,11 +65,7 @@ export class Folder implements Disposable {
 
   /** Stops the programs that were started, like Ctrl-C, and waits for their end. */
   async stop(): Promise<void> {
-    const ends = this.#processes.splice(0).map((child) => {
-      child.kill('SIGINT');
-      return new Promise((resolve) => child.once('exit', resolve));
-    });
-    await Promise.all(ends);
+    await Promise.all(this.#processes.splice(0).map(interrupt));
   }
 
   [Symbol.dispose](): void {

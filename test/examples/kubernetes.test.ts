@@ -74,7 +74,7 @@ test('the commands make a cluster, a client, and a new node in place of a lost o
   const ports = await findFreePorts('127.0.0.1', 4);
   const local = (text: string): string =>
     text.replaceAll(/tangaroa-(\d)\.tangaroa:7101/gu, (_, n) => `127.0.0.1:${ports[Number(n)]}`);
-  const start = (n: number): Promise<void> =>
+  const start = (n: number): Promise<unknown> =>
     folder.start(/"listening"/u, [
       CLI_MAIN_PATH,
       'start',
