@@ -377,6 +377,20 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     fixed: { mode: { name: 'progress' }, nodes: 7, attacks: ['take-turns'], stormMs: 0 },
   },
   {
+    name: 'failed-term-drops-entries',
+    rule: 'E5',
+    why: 'a transfer that takes longer than a term still ends',
+    edits: [
+      ['TermState, oldestPendingSinceMs,', 'TermState, dropUnneededEntries, oldestPendingSinceMs,'],
+      [
+        'Object.assign(s, new TermState(s));',
+        'Object.assign(s, new TermState(s)); dropUnneededEntries(s);',
+      ],
+    ],
+    seeds: 12,
+    fixed: { mode: { name: 'progress' }, nodes: 4, stormMs: 0 },
+  },
+  {
     name: 'relayed-entries-accepted',
     rule: 'M6, L2',
     why: 'a follower cannot make a voter throttle an honest leader',

@@ -125,6 +125,10 @@ export interface SimProgressPlan {
   readonly absent: NodeId | null;
   /** Whether a further client writes several MB a second for a while. */
   readonly hasLargeWrites: boolean;
+  /** A node that the administrators add as a standby at the start. */
+  readonly standby: NodeId | null;
+  /** Whether the traitors do nothing but leave a long uncommitted chain behind. */
+  readonly hasLongChain: boolean;
 }
 
 export interface SimCatchUpPlan {

@@ -36,8 +36,13 @@ export class NarrowLink implements LatencyModel {
     this.#settings = settings;
   }
 
-  delayMs({ from, to }: Frame): number {
-    return this.roundTripMs(from, to) / 2;
+  /** A queued frame travels before it waits. Otherwise `isReceiving` would end one delay before the frame arrives. */
+  delayMs(frame: Frame): number {
+    return this.#isQueued(frame) ? 0 : this.roundTripMs(frame.from, frame.to) / 2;
+  }
+
+  #isQueued({ from, to }: Frame): boolean {
+    return to === this.#node && this.#world.nodeIds.includes(from as NodeId);
   }
 
   roundTripMs(from: string, to: string): number {
@@ -49,8 +54,12 @@ export class NarrowLink implements LatencyModel {
     return to === this.#node && this.#queues.has(from) && forMs >= SLOW_FRAME_MS;
   }
 
-  enqueue({ from, to, frame }: Frame, arrive: () => void): void {
-    if (to !== this.#node || !this.#world.nodeIds.includes(from as NodeId)) return arrive();
+  enqueue(frame: Frame, arrive: () => void): void {
+    if (!this.#isQueued(frame)) return arrive();
+    this.#world.scheduler.after(this.#settings.distanceMs, () => this.#queue(frame, arrive));
+  }
+
+  #queue({ from, frame }: Frame, arrive: () => void): void {
     this.carriedBytes += frame.length;
     this.#serve();
     const name = this.#settings.isFair ? from : '';

@@ -1,5 +1,6 @@
 /** The plan of a progress seed. It has all f traitors, so the cluster may need every honest voter. */
 import type { Random } from '../../../../src/base/random.ts';
+import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import { faultsTolerated } from '../../../../src/consensus/model/quorum.ts';
 import { PROGRESS_ATTACKS } from '../../../adversary/attacks/progress.ts';
 import { randomAttackTrigger } from '../../../adversary/random-plans.ts';
@@ -12,6 +13,7 @@ import type { SimSnapshotPlan } from '../snapshot-plan.ts';
 const SIZES = [4, 4, 4, 4, 4, 4, 4, 5, 6, 7, 7, 7, 7, 8, 9, 10];
 /** One client makes the ordinary load, one times its writes, and one makes the large writes. */
 const CLIENTS = 3;
+const STANDBY = 'p1' as NodeId;
 
 export function drawProgressPlan(
   storm: (more: Partial<SimPlanOverrides>) => SimPlan,
@@ -45,7 +47,13 @@ export function drawProgressPlan(
     traitors.every(({ node }) => node !== at),
   );
   const handicap = honest.length === 0 ? null : random.pick([null, 'slow', 'absent']);
-  return {
+  const distanceMs = relays ? 15 : random.pick([0, 0, 15]);
+  const slow = handicap === 'slow' ? random.pick(honest) : null;
+  const absent = handicap === 'absent' ? random.pick(honest) : null;
+  const standby = random.chance(1, 4) && fixed.attacks === null ? STANDBY : null;
+  // The fault model: "Until the log is metered, a faulty node can block changes that earlier releases lack".
+  const replacesConvicted = further.every(({ name }) => name !== 'false-release');
+  const plan: SimPlan = {
     ...drawn,
     traitors,
     clients: CLIENTS,
@@ -54,16 +62,31 @@ export function drawProgressPlan(
     // Unlike the library, the simple clients cannot do without sessions while a traitor poses as an old release.
     sharesKeys: false,
     syncMsMax: Math.min(5, drawn.syncMsMax),
-    changes: reconfigurationPlanWith(),
+    changes: {
+      ...reconfigurationPlanWith(...(standby === null ? [] : [standby])),
+      replacesConvicted,
+    },
     // The simulator's snapshots have tiny parts, of which large values would make thousands.
     snapshots:
       hasLargeWrites || drawn.snapshots === null ? null : spacedOut(drawn.snapshots, nodes),
-    progress: {
-      distanceMs: relays ? 15 : random.pick([0, 0, 15]),
-      slow: handicap === 'slow' ? random.pick(honest) : null,
-      absent: handicap === 'absent' ? random.pick(honest) : null,
-      hasLargeWrites,
-    },
+    progress: { distanceMs, slow, absent, hasLargeWrites, standby, hasLongChain: false },
+  };
+  const isChainPossible =
+    fixed.attacks === null && plan.stormMs === 0 && traitors.length === faultsTolerated(nodes);
+  return isChainPossible && random.chance(1, 6) ? withLongChain(plan) : plan;
+}
+
+function withLongChain(plan: SimPlan): SimPlan {
+  const quiet = { attacks: [], twin: false, rollsBack: false };
+  const handicaps = { slow: null, absent: null, hasLargeWrites: false, standby: null };
+  return {
+    ...plan,
+    traitors: plan.traitors.map((_, node) => ({ node, ...quiet })),
+    programs: 0,
+    faultyClients: 0,
+    changes: reconfigurationPlanWith(),
+    snapshots: null,
+    progress: { distanceMs: 0, ...handicaps, hasLongChain: true },
   };
 }
 

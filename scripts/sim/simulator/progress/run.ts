@@ -5,6 +5,7 @@
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import type { CoreStatus } from '../../../../src/consensus/core.ts';
 import type { ClientId, NodeId, Term } from '../../../../src/consensus/model/ids.ts';
+import { addNodeAsStandby } from '../changes/next-node-change.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import {
   BackoffChecker,
@@ -17,6 +18,7 @@ import type { SimCluster } from '../cluster.ts';
 import { FaultInjector, healAllFaults } from '../faults.ts';
 import { convergeOrThrow } from '../liveness.ts';
 import type { SimProgressPlan } from '../plan.ts';
+import { outlastLongChain } from './long-chain.ts';
 
 const ABSENCE_MS = 3_000;
 /** The longest delay of a frame or a sync in a storm. The network is timely only when those have ended. */
@@ -58,9 +60,13 @@ export async function runProgress(
   const [, timed, large] = genesis.configuration.clients
     .map(({ id }) => id)
     .filter((id) => world.kindOf(id) === 'honest') as [ClientId, ClientId, ClientId];
+  for (const node of world.nodes) node.start();
+  if (plan.hasLongChain) await outlastLongChain(world, openClientInSimulator(large, world));
+  if (plan.standby !== null) clients.administrator?.conclude(addNodeAsStandby(plan.standby));
   for (const client of clients.honest)
     if (client.id !== timed && client.id !== large) client.resume();
-  const faults = await runUntilTimely(world, plan, terms);
+  const faults = plan.hasLongChain ? new Map([['long chains', 1]]) : await runFaults(world, plan);
+  beginTimely(world, plan, terms);
   const writer = new TimedWriter(world, terms, openClientInSimulator(timed, world));
   await writer.writeFor(1);
   if (plan.hasLargeWrites) {
@@ -84,19 +90,14 @@ function statusesOf({ honestNodes }: SimCluster): readonly CoreStatus[] {
   return honestNodes.map(({ core, status }) => core?.core.status() ?? status);
 }
 
-/** Starts the nodes, and returns how often each fault happened. */
-async function runUntilTimely(
+/** Returns how often each fault happened. */
+async function runFaults(
   world: SimCluster,
   plan: SimProgressPlan,
-  terms: ProtectedTerms,
 ): Promise<ReadonlyMap<string, number>> {
-  const {
-    plan: { stormMs },
-    scheduler,
-    history,
-  } = world;
+  const { scheduler } = world;
+  const { stormMs } = world.plan;
   const absent = plan.absent === null ? null : world.node(plan.absent);
-  for (const node of world.nodes) node.start();
   const storm = new FaultInjector(world, world.random.fork(), stormMs);
   if (stormMs > 0) await world.run(stormMs);
   healAllFaults(world);
@@ -108,11 +109,15 @@ async function runUntilTimely(
     absent.start();
     storm.exercised.set('absences', (storm.exercised.get('absences') ?? 0) + 1);
   }
+  return storm.exercised;
+}
+
+function beginTimely(world: SimCluster, plan: SimProgressPlan, terms: ProtectedTerms): void {
+  const { scheduler, history } = world;
   setDelays(world, plan);
   const doomed = scheduler.nowMs === 0 ? 0 : Math.max(...statusesOf(world).map(({ term }) => term));
   terms.from = { epoch: history.configuration.epoch, term: (doomed + 1) as Term };
   world.trace.add(scheduler.nowMs, 'network', `is timely, after term ${doomed}`);
-  return storm.exercised;
 }
 
 function setDelays(world: SimCluster, { distanceMs, slow }: SimProgressPlan): void {
@@ -139,6 +144,9 @@ function writeLargeValues({ scheduler }: SimCluster, client: TangaroaClient): vo
 
 async function makeChange(world: SimCluster, terms: ProtectedTerms): Promise<void> {
   const { history, clients, honestNodes } = world;
+  const standbyDeadline = new ProgressDeadline('timely changes', terms, world);
+  if (clients.administrator?.isChanging === true)
+    await waitUntil(world, standbyDeadline, () => clients.administrator?.idle === true);
   const { epoch, voters, parameters } = history.configuration;
   const first = voters.find((id) => !world.isHonest(id)) ?? null;
   // The fault model: "Until the log is metered, a faulty node can block changes that earlier releases lack".
