@@ -109,7 +109,10 @@ interface BodyMessage<Kind extends BodyDigestStatement['kind'], Content> {
   readonly body: Content;
 }
 export type FetchEntries = BodyMessage<'fetch-entries', FetchEntriesBody>;
-export type FetchedEntriesMessage = BodyMessage<'entries', FetchedEntriesBody>;
+export interface FetchedEntriesMessage extends BodyMessage<'entries', FetchedEntriesBody> {
+  /** M6: set if the receiver has trimmed the body: the index of the first entry, and the size of all, as they arrived. */
+  readonly untrimmed?: { readonly from: number; readonly bytes: number };
+}
 export type ForwardMessage = BodyMessage<'forward', ForwardedRequestsBody>;
 export type ForwardChangeMessage = BodyMessage<'forward-change', ConfigurationChange>;
 export type TermProofMessage = BodyMessage<'proof', TermProofBody>;

@@ -7,7 +7,13 @@ import { limits } from '../../base/limits.ts';
 import { PeerTurns } from '../../base/peer-turns.ts';
 import { emitSendEffect } from '../core-state.ts';
 import { certifiedPosition, type CommitCertificate } from '../model/certificate.ts';
-import { measureEntries, positionOf, parentPosition, type Entry } from '../model/entry.ts';
+import {
+  endsEpoch,
+  payloadBytesOf,
+  positionOf,
+  parentPosition,
+  type Entry,
+} from '../model/entry.ts';
 import type { EntryHeader } from '../model/header.ts';
 import type { LogIndex, NodeId } from '../model/ids.ts';
 import type { FetchedEntriesMessage, FetchedEntriesBody } from '../model/message.ts';
@@ -280,14 +286,42 @@ function hasNewData(s: TangaroaState, body: FetchedEntriesBody): boolean {
   return first.header.index <= highestIndex(proofsOf(s, body));
 }
 
+/**
+ * M6: an answer without the entries that this node cannot use: committed ones, those that lead to no proven position,
+ * and all from a second end of the epoch on. To refuse the answer would charge a peer that may be honest (L2).
+ */
+export function trimFetchAnswer(
+  s: TangaroaState,
+  message: FetchedEntriesMessage,
+): FetchedEntriesMessage {
+  const { body } = message;
+  const [first] = body.entries;
+  const proven = highestIndex(proofsOf(s, body));
+  const secondEnd = body.entries.filter(endsEpoch)[1]?.header.index ?? Infinity;
+  const last = Math.min(proven, secondEnd - 1);
+  const isNew = ({ index }: EntryHeader): boolean => index > s.chain.committed.index;
+  const entries = body.entries.filter(({ header }) => isNew(header) && header.index <= last);
+  if (first === undefined || entries.length === body.entries.length) return message;
+  const above = body.entries.map(({ header }) => header).filter(({ index }) => index > last);
+  // Without entries, one header remains, which shows the answer's epoch (M5).
+  const headers = entries.length === 0 ? [first.header] : [...above, ...body.headers];
+  return { ...message, body: { ...body, entries, headers }, untrimmed: extentOf(body) };
+}
+
+function extentOf({
+  entries,
+}: FetchedEntriesBody): NonNullable<FetchedEntriesMessage['untrimmed']> {
+  return { from: entries[0]?.header.index ?? 0, bytes: payloadBytesOf(entries) };
+}
+
 export function onFetchedEntries(
   s: TangaroaState,
   from: NodeId,
-  { body }: Verified<FetchedEntriesMessage>,
+  { body, untrimmed = extentOf(body) }: Verified<FetchedEntriesMessage>,
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
-  f.pacer.onAnswer(from, measureEntries(body.entries).bytes, s.now.monotonicMs);
+  f.pacer.onAnswer(from, untrimmed.bytes, s.now.monotonicMs);
   const isAnswer = f.turns?.awaited === from;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);
@@ -300,7 +334,7 @@ export function onFetchedEntries(
   const start = nextStart(s, from);
   const reached = typeof start === 'object' ? start.index : 0;
   const isUseful = last !== null && (s.ticket !== before || last.header.index > reached);
-  f.turns?.onAnswer(from, body.entries[0]?.header.index ?? 0, isUseful, s.now.monotonicMs);
+  f.turns?.onAnswer(from, untrimmed.from, isUseful, s.now.monotonicMs);
   if (!isUseful) {
     // Only the answer to the fetch in flight counts as useless, so that a flood of other answers delays nothing.
     if (isAnswer) onUselessFetchAnswer(s, from);

@@ -5,6 +5,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { certifiedPosition } from '../model/certificate.ts';
 import { memberOf } from '../model/configuration.ts';
+import { payloadBytesOf } from '../model/entry.ts';
 import type { NodeId } from '../model/ids.ts';
 import type {
   AppendEntries,
@@ -46,14 +47,8 @@ export function isRelevantMessage(s: TangaroaState, message: PeerMessage, from: 
   if ('term' in statement) {
     if (isFromEarlierTerm(s, statement)) return isWithinPeerRateLimit(s, 'prove-term', from);
     if (isFromWrongLeader(s, signer, statement)) return false;
-    // M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
-    // rate-limited request for one, because that term's designated leader could send such messages indefinitely.
     if (statement.term > s.term)
-      return (
-        message.kind !== 'append-entries' ||
-        bringsProof(s, message) ||
-        isWithinPeerRateLimit(s, 'ask', from)
-      );
+      return message.kind !== 'append-entries' || isRelevantLaterAppend(s, message, from);
   }
   switch (message.kind) {
     case 'append-entries':
@@ -113,6 +108,21 @@ function bringsProof(s: TangaroaState, message: PeerMessage): boolean {
       isCommit && certifiedPosition(proof.certificate).index > s.chain.committed.index;
     return commits || term > s.term;
   });
+}
+
+/** Fewer requests fit into this size than into one batch. */
+const LATER_ENTRIES_BYTES_MAX = 65_536;
+
+/**
+ * M5: an AppendEntries of a later term is verified if it proves that term. Without a proof it only triggers a
+ * rate-limited request for one, because that term's designated leader could send such messages indefinitely. An honest
+ * leader sends one entry at a time, so several large ones are not worth their signatures.
+ */
+function isRelevantLaterAppend(s: TangaroaState, message: AppendEntries, from: NodeId): boolean {
+  const { term } = message.signed.statement;
+  if (message.entries.length > 1 && payloadBytesOf(message.entries) > LATER_ENTRIES_BYTES_MAX)
+    return termProofsIn(message).some((proof) => provenTerm(s, proof) >= term);
+  return bringsProof(s, message) || isWithinPeerRateLimit(s, 'ask', from);
 }
 
 function isRelevantAppend(s: TangaroaState, message: AppendEntries): boolean {

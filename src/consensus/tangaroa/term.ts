@@ -78,7 +78,9 @@ export function termProofsIn(message: PeerMessage): readonly TermProof[] {
 }
 
 function bundlesIn(entries: readonly Entry[]): readonly TermProof[] {
-  return entries.flatMap(({ content }) =>
+  // M6: the headers come first, because reading the content decodes it.
+  const opening = entries.filter(({ header }) => header.kind === 'term');
+  return opening.flatMap(({ content }) =>
     content.kind === 'term' ? [{ type: 'bundle', bundle: content.bundle }] : [],
   );
 }

@@ -225,3 +225,25 @@ test('F3: all peers continue a chain that a quorum has accepted, so that few ent
 test('F3, F6: a peer that overtakes answers on that chain ends no turn of another', () => {
   expect(fetchBase(true).tookMs).toBeLessThan(3 * fetchBase(false).tookMs + 3_000);
 });
+
+test('M6: a node verifies only the entries of an answer that it can use', () => {
+  const p = new ScriptedPeers(2);
+  const entries = p.chain(1, 6);
+  p.appends(entries.slice(0, 2));
+  p.responds([1, 3], entries[1]!, entries[1]!);
+  expect(p.status.committed).toEqual(positionOf(entries[1]!));
+  const kept = (body: Partial<FetchedEntriesBody>): readonly Entry[] | null => {
+    const whole = { entries, headers: [], leader: null, commit: null, ...body };
+    const trimmed = p.self.core.trim!(p.body(3, { kind: 'entries', body: whole }));
+    return trimmed.kind === 'entries' ? trimmed.body.entries : null;
+  };
+  const { signed: leader } = p.append(1, 1, entries.slice(0, 5));
+  expect(kept({ leader })).toEqual(entries.slice(2, 5));
+  expect(kept({ commit: p.certificate('commit', entries.slice(3, 4)) })).toEqual(
+    entries.slice(2, 4),
+  );
+  expect(kept({ commit: p.certificate('commit', entries.slice(1, 2)) })).toEqual([]);
+  expect(kept({})).toEqual([]);
+  // Only the leader of the node's term proves a position.
+  expect(kept({ leader: p.append(3, 3, entries).signed })).toEqual([]);
+});

@@ -52,8 +52,9 @@ export class ScriptedPeers extends PeerMessageBuilder {
   }
 
   tell(from: NodeRef, message: PeerMessage): void {
-    if (this.wants(message, idOf(from)))
-      this.step({ type: 'received', from: idOf(from), message: trust(message) });
+    if (!this.wants(message, idOf(from))) return;
+    const used = this.self.core.trim?.(message) ?? message;
+    this.step({ type: 'received', from: idOf(from), message: trust(used) });
   }
 
   /** M6: whether the core wants a message to be verified. */
