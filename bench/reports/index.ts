@@ -6,6 +6,7 @@ import { buildsReport } from './builds.ts';
 import { costsReport } from './costs.ts';
 import { etcdApiReport } from './etcd-api.ts';
 import { failoverReport } from './failover.ts';
+import { framesReport } from './frames.ts';
 import { monitoringReport } from './monitoring.ts';
 import { overheadReport } from './overhead.ts';
 import { peersReport } from './peers.ts';
@@ -37,6 +38,7 @@ export const REPORTS: readonly BenchReport[] = [
   snapshotsReport,
   backupsReport,
   costsReport,
+  framesReport,
   publishReport,
 ];
 

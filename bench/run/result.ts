@@ -4,6 +4,7 @@ import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRow, RoundTiming, SubjectInfo, Workload } from '../contract.ts';
 import type { CostGrowth } from '../costs/growth.ts';
 import { computeFigures } from '../figures/figures.ts';
+import type { MeasuredFrame } from '../frames/rows.ts';
 import { medianAndRange, type MedianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { readResultJson } from '../../scripts/lib/flags.ts';
 import { busyHostWarning, type HostInfo } from '../../scripts/lib/host/info.ts';
@@ -72,6 +73,7 @@ export interface BenchResult {
   absences?: readonly NodeDowntimeResult[];
   copies?: readonly BackupRestoreResult[];
   growths?: readonly CostGrowth[];
+  frames?: readonly MeasuredFrame[];
   links?: LinkLatency;
   failures: readonly MeasurementFailure[];
 }
@@ -84,6 +86,7 @@ export type ReportData = Pick<
   | 'absences'
   | 'copies'
   | 'growths'
+  | 'frames'
   | 'links'
   | 'failures'
   | 'yardsticks'
@@ -194,8 +197,8 @@ export function summarizeRounds(rows: readonly BenchRow[], rounds: RoundResults)
 }
 
 export function hasMeasurements(data: ReportData): boolean {
-  const { rows, outages, absences = [], copies = [], growths = [] } = data;
-  return [rows, outages, absences, copies, growths].some((found) => found.length > 0);
+  const { rows, outages, absences = [], copies = [], growths = [], frames = [] } = data;
+  return [rows, outages, absences, copies, growths, frames].some((found) => found.length > 0);
 }
 
 /** The versions of the measured programs other than this build. */

@@ -81,6 +81,22 @@ const GROWTH = {
   costs: [1, 2, 4].map((scale) => ({ cpuUs: 1.5e6 * scale, heldBytes: 0, chargedUs: 1e6 * scale })),
 };
 
+const FRAME = {
+  sender: 'a client',
+  state: 'running',
+  kind: 'change',
+  variant: HOSTILE,
+  bytes: 48_000,
+  cpuUs: 4_000,
+  chargedUs: 3_000,
+  clockedUs: 0,
+  verifications: 1_500,
+  points: 0,
+  roles: 0,
+  commands: 0,
+  hashes: 1_025,
+} as const;
+
 export function resultOf(report: string): BenchResult {
   const closedLoads = [closedLoopWorkload('put', 1, 200), closedLoopWorkload('put', 64, 200)];
   const loads = [
@@ -104,6 +120,7 @@ export function resultOf(report: string): BenchResult {
       ...(report === 'snapshots' ? { absences: [{ subject, ...ABSENCE }] } : {}),
       ...(report === 'wan' ? { links: LINKS } : {}),
       ...(report === 'backups' ? { copies: [{ subject, ...COPIES }] } : {}),
+      ...(report === 'frames' ? { frames: [FRAME] } : {}),
       ...(report === 'costs' ? { growths: [GROWTH] } : {}),
       failures: [{ where: 'row', round: 2, message: HOSTILE }],
       yardsticks: null,

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
+import type { CommitCertificate } from '../../src/consensus/model/certificate.ts';
 import { positionOf } from '../../src/consensus/model/entry.ts';
 import type {
   ClusterId,
@@ -23,6 +24,8 @@ import { SignatureCache } from '../../src/crypto/signatures.ts';
 import { MessageVerifier } from '../../src/crypto/verify.ts';
 import {
   bundleOf,
+  entryOn,
+  appendStatement,
   certificateOf,
   chainOf,
   fakeEd25519,
@@ -75,6 +78,37 @@ describe('L3: a signature with a point of small order added to R', () => {
     ) as unknown as [ConflictingStatement, ConflictingStatement];
     const about = { culprit: odd.signer, epoch: cluster.epoch, index };
     expect(verifier.evidence({ ...about, first, second }).type).toBe('verified');
+  });
+
+  it('is not tried in a certificate that has more than f of them, or of invalid ones', () => {
+    const verifier = cluster.makeVerifier();
+    const responses = quoting.responses.map((each) => ({ ...each, signature: odd.signature }));
+    expect(verifier.certificate({ ...quoting, responses }).type).toBe('invalid');
+    expect(verifier.checked).toBe(2);
+  });
+
+  it('is refused in the Checkpoints of a new entry, but not once a quorum has accepted the entry', () => {
+    const parent = itemAt(chain, 1);
+    const fields = { ...positionOf(parent), snapshot: parent.hash, keepsFrom: parent.header.index };
+    const all = cluster.quorum.map((id) =>
+      cluster.signer(id).sign({ kind: 'checkpoint', epoch: cluster.epoch, ...fields }),
+    );
+    const checkpoints = all.with(0, oddly(itemAt(all, 0)));
+    const entries = [entryOn(parent, { kind: 'checkpoint', checkpoints })];
+    const verifier = cluster.makeVerifier();
+    const signed = appendStatement(cluster, odd.signer, entries);
+    const append = { kind: 'append-entries', signed, entries, commit: null } as const;
+    expect(verifier.peerMessage(append).type).toBe('accused');
+    const answer = (commit: CommitCertificate | null): PeerMessage =>
+      cluster
+        .signer(itemAt(cluster.nodes, 1))
+        .signBody({ kind: 'entries', body: { entries, headers: [], leader: null, commit } });
+    // The peer may know a proof that this node lacks, so its link stays open.
+    expect(verifier.peerMessage(answer(null)).type).toBe('unknown');
+    expect(verifier.checked).toBeLessThan(40);
+    expect(verifier.peerMessage(answer(null), entries.map(positionOf)).type).toBe('verified');
+    const committed = answer(certificateOf(cluster, 'commit', entries));
+    expect(cluster.makeVerifier().peerMessage(committed).type).toBe('verified');
   });
 
   it('is expensive, and checked once', () => {

@@ -28,3 +28,13 @@ test('G9: the silence of a peer grows while the node runs, but not while it paus
   expect(silences([1_000, 100], [1_025, 100], [9_000, 100])).toEqual([900, 925, 975]);
   expect(silences([1_000, 990], [9_000, 1_010], [9_025, 1_010])).toEqual([10, 0, 25]);
 });
+
+test('L2: work that is charged to nobody is no pause, but never makes the clock run fast', () => {
+  const clock = new RunningClock(DEFAULT_PARAMETERS);
+  const read = (ms: number, workedMs: number): number => {
+    clock.worked(workedMs);
+    return clock.read({ monotonicMs: ms, wallMs: 0 }).monotonicMs;
+  };
+  const times = [read(0, 0), read(300, 300), read(310, 300), read(5_000, 0), read(9_000, 100)];
+  expect(times).toEqual([0, 300, 310, 360, 510]);
+});

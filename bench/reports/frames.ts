@@ -1,0 +1,113 @@
+/** The CPU time of the costliest frames that each kind of sender can make (L2). */
+import { messageOf } from '../../scripts/lib/flags.ts';
+import { formatNumber } from '../../scripts/lib/text/format.ts';
+import type { TextTable } from '../../scripts/lib/text/table.ts';
+import type { BenchRunContext } from '../contract.ts';
+import { barChart } from '../html/bar-chart.ts';
+import type { FrameRow, MeasuredFrame } from '../frames/rows.ts';
+import { EMPTY_REPORT_DATA, type ReportData } from '../run/result.ts';
+import type { MeasurementFailure } from '../run/rounds.ts';
+import { selectTiming, type BenchReport } from './plan.ts';
+
+/** The fastest run counts, because noise and the compiler only add time. */
+const RUNS = 3;
+const SHOWN_ROWS = 6;
+
+function nameOf({ kind, variant, state }: Omit<FrameRow, 'measure'>): string {
+  return `${kind} (${variant})${state === 'running' ? '' : `, while ${state}`}`;
+}
+
+export async function measureFrames(
+  rows: readonly FrameRow[],
+  { isLate, log }: Pick<BenchRunContext, 'isLate' | 'log'>,
+): Promise<ReportData> {
+  const frames: MeasuredFrame[] = [];
+  const failures: MeasurementFailure[] = [];
+  for (const { measure, ...row } of rows) {
+    if (isLate()) break;
+    const where = `${row.sender}: ${nameOf(row)}`;
+    log(where);
+    try {
+      let fastest = await measure();
+      for (let run = 1; run < RUNS; run++) {
+        const cost = await measure();
+        if (cost.cpuUs < fastest.cpuUs) fastest = cost;
+      }
+      frames.push({ ...row, ...fastest });
+    } catch (error) {
+      failures.push({ where, round: 1, message: messageOf(error) });
+    }
+  }
+  return { ...EMPTY_REPORT_DATA, frames, failures };
+}
+
+/** The rows of each sender, the costliest first. */
+function bySender(frames: readonly MeasuredFrame[]): (readonly [string, MeasuredFrame[]])[] {
+  const sorted = frames.toSorted((a, b) => b.cpuUs - a.cpuUs);
+  const senders = new Set(frames.map(({ sender }) => sender));
+  return [...senders].map((sender) => [sender, sorted.filter((row) => row.sender === sender)]);
+}
+
+const milliseconds = (us = 0): string => formatNumber(Number((us / 1_000).toFixed(1)));
+
+function tableOf(frames: readonly MeasuredFrame[]): TextTable {
+  return {
+    columns: [
+      { title: '', left: true },
+      { title: 'KiB' },
+      {
+        title: 'CPU ms',
+        meaning: 'from the whole frame to the end of its turn, without the socket',
+      },
+      { title: 'charged ms', meaning: "what a node counts against the sender's accounts" },
+      { title: 'checks', meaning: 'native signature checks' },
+      {
+        title: 'points',
+        meaning: 'curve points decoded in JavaScript, for about a millisecond each',
+      },
+    ],
+    rows: frames.map((frame) => [
+      nameOf(frame),
+      formatNumber(Math.round(frame.bytes / 1_024)),
+      milliseconds(frame.cpuUs),
+      milliseconds(frame.chargedUs),
+      formatNumber(frame.verifications),
+      formatNumber(frame.points),
+    ]),
+  };
+}
+
+function plotOf(frames: readonly MeasuredFrame[]): string {
+  const bars = frames.map((frame) => ({
+    name: nameOf(frame),
+    segments: [{ color: 0, value: frame.cpuUs / 1_000, name: 'CPU time' }],
+  }));
+  return barChart({ unit: 'ms', groups: [{ name: null, bars }] });
+}
+
+export const framesReport: BenchReport = {
+  name: 'frames',
+  summary: 'the CPU time of the costliest frame that each kind of sender can make',
+  title: 'Costs of frames at their limits',
+  flags: ['minutes'],
+  plan: (options) => ({
+    pace: { ...selectTiming(options), rounds: 1 },
+    rows: [],
+    notes: [],
+    // The rows make keys and signatures when they are loaded, which other reports need not wait for.
+    measure: async (context) =>
+      measureFrames((await import('../frames/rows.ts')).frameRows(), context),
+  }),
+  lead: ({ frames = [] }) => {
+    const worst = bySender(frames).map(
+      ([sender, [row]]) => `${milliseconds(row?.cpuUs)} ms from ${sender}`,
+    );
+    return `The costliest frame took ${worst.join('; ')}.`;
+  },
+  sections: ({ frames = [] }) =>
+    bySender(frames).map(([sender, rows]) => ({
+      title: `From ${sender}`,
+      table: tableOf(rows.slice(0, SHOWN_ROWS)),
+      plot: () => plotOf(rows.slice(0, SHOWN_ROWS)),
+    })),
+};
