@@ -7,8 +7,8 @@ import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { setImmediate } from '../platform/clock.ts';
 
-/** Verifying this many answers takes about 3 ms. */
-export const FRAMES_PER_TURN = 32;
+/** Verifying this many answers takes about a millisecond. */
+export const FRAMES_PER_TURN = 8;
 
 interface WaitingFrame {
   readonly bytes: number;
