@@ -8,10 +8,13 @@
  * quota.
  */
 import { limits } from '../base/limits.ts';
+import { TokenBucket } from '../base/token-bucket.ts';
 import { subnetOf } from './address.ts';
 
 const DECAY_PER_SECOND = 1 / 8;
 const NEGLIGIBLE_CHARGE = 0.01;
+/** Reading and hashing this many bytes takes up to 4 % of a CPU core. */
+const PROOF_BYTES_PER_SECOND = 2_097_152;
 
 export class ConnectionAdmission {
   readonly #unknownQuota = new SharedQuota();
@@ -20,6 +23,10 @@ export class ConnectionAdmission {
   readonly #known = new Set<string>();
   /** The extra attempts that the addresses of disconnected peers have used in this second. */
   #peerAttempts = 0;
+  readonly #proofBytes = new TokenBucket({
+    max: limits.epochProofBytesMax,
+    perSecond: PROOF_BYTES_PER_SECOND,
+  });
 
   /** Returns null if the connection is refused, otherwise a function to call once it has authenticated. */
   admit(address: string, isPeerMissing: () => boolean): (() => void) | null {
@@ -32,6 +39,15 @@ export class ConnectionAdmission {
     if (this.#peerAttempts >= limits.unauthenticatedMax || !isPeerMissing()) return null;
     this.#peerAttempts++;
     return () => this.#remember(address);
+  }
+
+  /**
+   * Charges a read of a large proof (G5) to a budget that all unauthenticated connections share. Returns how many
+   * milliseconds the connection must wait for its next read. The waits differ, so the proofs arrive one at a time.
+   */
+  paceProof(bytes: number, nowMs: number): number {
+    this.#proofBytes.take(bytes, nowMs);
+    return Math.max(0, (-1_000 * this.#proofBytes.left(nowMs)) / PROOF_BYTES_PER_SECOND);
   }
 
   /** Called once a second. */

@@ -69,14 +69,19 @@ export function createHandshakeFactory(
   };
 }
 
+/** The proof of any configuration fits, unless it has many headers or signatures, too. */
+const UNPACED_BYTES: number = limits.handshakeBytesMax + limits.configurationBytesMax;
+
 /**
  * The handlers of an unauthenticated connection. They decode handshake frames, and reject all other or excessive input.
+ * L2: `pace` gets the bytes that only an unusually large proof needs, and returns for how long to pause reading.
  */
 export function handshakeHandlers(
   side: Pick<HandshakeInitiator | HandshakeAcceptor, 'takesEpochs'>,
   context: WireContext,
   receive: (frame: HandshakeFrame) => void,
   malformed: (reason: string) => void,
+  pace: (bytes: number) => number = () => 0,
 ): ConnectionHandlers {
   let bytesReceived = 0;
   return {
@@ -94,7 +99,7 @@ export function handshakeHandlers(
       // the byte limit.
       if (isControl) malformed('unexpected control frame during the handshake');
       else if (bytesReceived > max) malformed(`the handshake exceeds ${max} bytes`);
-      return 0;
+      return bytes > 0 && bytesReceived > UNPACED_BYTES ? pace(bytes) : 0;
     },
     malformed,
     closed: () => undefined,

@@ -303,6 +303,7 @@ export class LinkServer {
         this.#answer(pending, connection, acceptor.receive(frame));
       },
       (reason) => this.#refuse(pending, connection, createRejectFrame('malformed', reason)),
+      (bytes) => this.#admission.paceProof(bytes, this.#deps.nowMs()),
     );
     const connection = new Connection(ws, pending.socket, handlers, this.#deps.nowMs);
     pending.connection = connection;

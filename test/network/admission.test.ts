@@ -1,6 +1,8 @@
 import { beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { ConnectionAdmission } from '../../src/network/admission.ts';
+import { handshakeHandlers } from '../../src/network/handshakes.ts';
+import { makeTestCluster } from '../../scripts/lib/fixtures/crypto.ts';
 
 const HOME = '192.0.2.1';
 /** The number of attempts that one address may make at once. */
@@ -117,4 +119,20 @@ it('L2: while a peer is missing, its address may try more often, without a disad
   admission.expire();
   expect(flood(() => HOME, 400, missing)).toBeGreaterThan(tries);
   expect(admission.admit(HOME, present)).toBeNull();
+});
+
+it('L2: large proofs of all strangers share 2 MiB a second, and a single one does not wait', () => {
+  const paced = new ConnectionAdmission();
+  expect(paced.paceProof(limits.epochProofBytesMax, 0)).toBe(0);
+  expect([1, 2, 3].map(() => paced.paceProof(2 ** 20, 0))).toEqual([500, 1_000, 1_500]);
+  expect(paced.paceProof(65_536, 2_000)).toBe(0);
+});
+
+it('L2: only the end of an unusually large proof is paced', () => {
+  const ignore = (): void => undefined;
+  const { context } = makeTestCluster();
+  const { read } = handshakeHandlers({ takesEpochs: true }, context, ignore, ignore, () => 7);
+  // The read of no bytes follows a pause, and must end it.
+  const reads = [limits.configurationBytesMax, 8_192, 65_536, 0];
+  expect(reads.map((bytes) => read(bytes, false))).toEqual([0, 0, 7, 0]);
 });
