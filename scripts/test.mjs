@@ -8,7 +8,7 @@ import { randomInt } from 'node:crypto';
 import { parse } from 'node:path';
 import process from 'node:process';
 import { Checks } from './test/checks.mjs';
-import { FUZZ_MINUTES, PART_NAMES, SEED_RUNS, TEST_PARTS } from './test/parts.mjs';
+import { FUZZ_MINUTES, PART_NAMES, REAL_TIME_PARTS, SEED_RUNS, TEST_PARTS } from './test/parts.mjs';
 import { describeMissingTools } from './test/tools.mjs';
 import { root } from './lib/run.mjs';
 
@@ -64,6 +64,12 @@ const QUICK_LINT = [
 ];
 const UNUSED_CODE = tool('unused code', 'knip/bin/knip.js', '--no-progress');
 
+const README_ATTACKS = script('attacks on mutants', 'mutants', '--attacks', '--quick');
+const ALL_ATTACKS = [
+  script('attacks on mutants', 'mutants', '--attacks'),
+  script('all attacks', 'attack', 'all'),
+];
+
 // The compiler and the linter are programs in Go. With these settings they collect garbage less often.
 process.env['GOGC'] ??= '400';
 process.env['GOMEMLIMIT'] ??= '2GiB';
@@ -113,6 +119,8 @@ function runPart(checks, part) {
   if (part === 'static')
     return runEach(checks, [SCRIPT_TYPES, PAGE_TYPES, TEST_TYPES, FORMAT, LINT, UNUSED_CODE]);
   if (part === 'mutants') return checks.run(script('mutants', 'mutants'), { inherit: true });
+  if (part === 'attacks')
+    return runEach(checks, isFull ? ALL_ATTACKS : [README_ATTACKS], { inherit: true });
   if (part === 'fuzzer')
     return checks.run(script('fuzzer', 'fuzz', `--minutes=${FUZZ_MINUTES}`), { inherit: true });
   return runSeeds(checks);
@@ -139,9 +147,9 @@ async function runParts(parts) {
   // The fuzzer uses one core. So it runs beside the parts that do not depend on real time.
   await Promise.all([
     inTurn((name) => name === 'fuzzer'),
-    inTurn((name) => name !== 'fuzzer' && !(name in TEST_PARTS)),
+    inTurn((name) => name !== 'fuzzer' && !REAL_TIME_PARTS.includes(name)),
   ]);
-  await inTurn((name) => name in TEST_PARTS);
+  await inTurn((name) => REAL_TIME_PARTS.includes(name));
   if (parts.length > 1) console.log(['', ...all.partSummaries].join('\n'));
 }
 

@@ -27,6 +27,7 @@ jobs:
             releases,
             operations,
             tools,
+            attacks,
           ]
     container:
       image: node:26-bookworm
@@ -46,3 +47,36 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       # Each run draws new seeds, and prints how to repeat them.
       - run: npm run check -- --full --part ${{ matrix.part }}
+
+  etcd-suites:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        flag: ['', --gateway, --sealed]
+    container:
+      image: node:26-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # Debian's Go is too old for the tests of Kubernetes.
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
+      - run: apt-get update && apt-get install --yes --no-install-recommends python3-venv
+      - run: npm run etcd-suites -- ${{ matrix.flag }}
+
+  # The dependencies are pinned, so only this reports an advisory.
+  audit:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    container: node:26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: npm audit --omit=dev

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24, 26]
+        node: [20, 22, 24, 26]
     # .ci/run installs Debian's Chromium. Ubuntu offers only a snap.
     container:
       image: node:${{ matrix.node }}-bookworm

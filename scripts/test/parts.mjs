@@ -30,7 +30,10 @@ export const TEST_PARTS = {
   tools: only(FOLDERS.tools),
 };
 
-export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...Object.keys(TEST_PARTS)];
+/** These parts depend on real time, so nothing runs beside them. */
+export const REAL_TIME_PARTS = [...Object.keys(TEST_PARTS), 'attacks'];
+
+export const PART_NAMES = ['static', 'seeds', 'mutants', 'fuzzer', ...REAL_TIME_PARTS];
 
 /** A shorter run would not detect memory leaks. */
 export const FUZZ_MINUTES = 9;
