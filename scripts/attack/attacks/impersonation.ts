@@ -19,8 +19,9 @@ import { runManInTheMiddle } from './man-in-the-middle.ts';
 import { forgeForwards, replayRaftMessages, impersonateRaftLeader } from './raft-impersonation.ts';
 import { replayHandshakes } from './replayed-handshakes.ts';
 import {
+  campaignWithoutCertificate,
   certifyBelowBase,
-  hideCommitsFromSuccessor,
+  resignFirstTerm,
   restartHonestLeaders,
 } from './stale-elections.ts';
 import { swapAnswers } from './swapped-answers.ts';
@@ -168,17 +169,18 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       "a quorum certificate is valid only if the entry itself is of the certificate's term (N5)",
     by: 'leader',
-    tangaroa: [certifyBelowBase],
+    tangaroa: [certifyBelowBase, resignFirstTerm],
     meanwhile: restartHonestLeaders,
   },
   {
     name: 'withheld-certificate',
     tries:
-      'the leader keeps committed entries from the next candidate, gives up its term, and shows their quorum certificate without them',
+      'the leader gives up its term, and withholds its quorum certificates at its next election, so that it may drop committed entries',
     holds:
-      'voters refuse a candidate whose log is behind their own quorum certificate, and serve it the entries (E2, E3, E5)',
+      'voters refuse a candidate whose log is behind their own quorum certificate (E2, E3, E5)',
     by: 'leader',
-    tangaroa: [hideCommitsFromSuccessor],
+    tangaroa: [campaignWithoutCertificate, resignFirstTerm],
+    meanwhile: restartHonestLeaders,
   },
   {
     name: 'forged-forward',

@@ -1,6 +1,5 @@
-/** Leaders that try to have their honest successor elected on a log that lacks committed entries (E3, N5). */
+/** Leaders that try to bring about an election on a log that lacks committed entries (E3, N5). */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import {
   forgeOldTermCertificate,
   honestVotersNeeded,
@@ -12,38 +11,38 @@ function resign(me: Traitor, term: number): void {
   me.send('all', me.forge.resignation(me.id, term, term + 1));
 }
 
-function highestAcceptedBy({ coordinator }: Traitor, voter: NodeId): number {
-  const newest = coordinator.overheard.responses.findLast(({ signer }) => signer === voter);
-  return newest?.statement.accepted.index ?? 0;
-}
-
-/**
- * Sends the next candidate no entries, and resigns once the others have committed some that it lacks. The candidate
- * then sees their certificate in the Suspects, but must do without it, or fetch the entries from an honest voter.
- */
-export const hideCommitsFromSuccessor: TangaroaAttackDescriptor['make'] = (me) => {
-  let hidden: { readonly term: number; readonly from: number; isResigned: boolean } | null = null;
-  const successorOf = (term: number): NodeId => me.coordinator.candidateOf(term + 1);
+/** Resigns a term that began before the attack. These attacks need a term of the traitor from its start. */
+export const resignFirstTerm: TangaroaAttackDescriptor['make'] = (me) => {
+  let first: number | null = null;
   return {
-    onSend: (message, to) => {
-      if (message.kind === 'append-entries' && message.entries.length > 0) {
-        const { term, head } = message.signed.statement;
-        if (hidden?.term !== term) hidden = { term, from: head.index, isResigned: false };
-      }
-      if (hidden === null || to !== successorOf(hidden.term)) return [message];
-      const isRevealing = message.kind === 'append-entries' || message.kind === 'entries';
-      return isRevealing && me.status.term <= hidden.term + 1 ? [] : [message];
+    onTick: () => {
+      if (first !== null) return;
+      first = me.status.term;
+      if (me.coordinator.candidateOf(first) !== me.id) return;
+      me.note(`resigns term ${first}`);
+      resign(me, first);
     },
-    // The honest voters count the leader's Response before they read what it sends next.
-    onOverhear: (from, _, message) => {
-      if (hidden === null || hidden.isResigned || from !== me.id) return;
-      if (message.kind !== 'append-entries-response') return;
-      const [{ term }, { index }] = [hidden, me.status.committed];
-      const successor = successorOf(term);
-      if (index < hidden.from || index <= highestAcceptedBy(me, successor)) return;
-      hidden.isResigned = true;
-      me.log(`resigns term ${term}, and has kept the committed entry ${index} from ${successor}`);
-      me.delay(0, () => resign(me, term));
+  };
+};
+
+/** E3: as a candidate, withholds its certificates, and asks for votes on the log with which the epoch began. */
+export const campaignWithoutCertificate: TangaroaAttackDescriptor['make'] = (me) => {
+  const { forge } = me;
+  let asked = 0;
+  return {
+    onSend: (message) => {
+      if (message.kind !== 'request-vote') return [message];
+      asked = message.signed.statement.term;
+      me.log(`asks for votes in term ${asked} on a log without the committed entries`);
+      return [forge.requestVote(me.id, asked, forge.genesisBase, message.suspicion)];
+    },
+    onOverhear: (_, __, message) => {
+      if (message.kind !== 'vote' || message.signed.statement.term !== asked) return;
+      const bundle = forge.bundleFor(asked, forge.genesisBase);
+      if (bundle === null) return;
+      me.log(`is elected in term ${asked} on that log`);
+      const body = { term: { type: 'bundle', bundle }, commit: null } as const;
+      me.send('all', forge.body(me.id, { kind: 'proof', body }));
     },
   };
 };
@@ -54,23 +53,16 @@ const ENTRIES_BELOW_BASE = 24;
 /**
  * Lets just too few honest voters accept the first entry of its term, so that none has a certificate of that term. Then
  * it resigns, and presents their Responses as a certificate for an entry far below the base. That certificate would
- * outrank all true ones. The traitor gives up a term that began before the attack, because it cannot be used so.
+ * outrank all true ones.
  */
 export const certifyBelowBase: TangaroaAttackDescriptor['make'] = (me) => {
   const { coordinator, forge } = me;
   let [trapped, resigned] = [0, 0];
   return {
-    onTick: () => {
-      const { role, term } = me.status;
-      if (role !== 'leader' || term === trapped || term === resigned) return;
-      resigned = term;
-      me.note(`resigns term ${term}`);
-      resign(me, term);
-    },
     onSend: (message, to) => {
       const { term, role } = me.status;
       if (role === 'candidate') trapped = term;
-      if (term !== trapped && term !== trapped + 1) return [message];
+      if (trapped === 0 || term > trapped + 1) return [message];
       switch (message.kind) {
         case 'append-entries':
           return coordinator.honest.indexOf(to) < honestVotersNeeded(me) ? [message] : [];
@@ -84,7 +76,16 @@ export const certifyBelowBase: TangaroaAttackDescriptor['make'] = (me) => {
           return [message];
       }
     },
-    onOverhear: (_, __, message) => {
+    onOverhear: (from, _, message) => {
+      // The traitor's core would refuse the successor, which lacks the true certificate.
+      if (
+        message.kind === 'request-vote' &&
+        message.signed.statement.term === trapped + 1 &&
+        from !== me.id
+      ) {
+        const { term, baseRank: rank, base: position } = message.signed.statement;
+        me.send(from, forge.vote(me.id, term, { rank, position, certificate: null }));
+      }
       if (message.kind !== 'append-entries-response') return;
       const { term } = message.signed.statement;
       if (term !== trapped || term === resigned) return;
@@ -106,13 +107,18 @@ const POLL_MS = 50;
 /** Restarts each honest voter when it leads, as an operator does in an upgrade. So a traitor gets a new term (E1). */
 export async function restartHonestLeaders({ inside }: AttackedNode): Promise<void> {
   const { cluster, traitors } = inside;
-  for (const id of cluster.nodes.filter((node) => !traitors.includes(node))) {
+  const honest = cluster.nodes.filter((node) => !traitors.includes(node));
+  for (const id of honest) {
     const endMs = performance.now() + TURN_MS;
     while ((await cluster.status()).leader !== id && performance.now() < endMs)
       await sleep(POLL_MS);
     // A node that the attack has stopped must stay so, for the judge to see.
     if (cluster.nodes.some((node) => cluster.hasExited(node))) return;
     await cluster.end('SIGTERM', id);
-    await new AttackedNode(id, inside).expectRecovery('an honest leader was restarted');
+    const node = new AttackedNode(id, inside);
+    // The next restart needs this node for the quorum.
+    await (id === honest.at(-1)
+      ? node.start()
+      : node.expectRecovery('an honest leader was restarted'));
   }
 }

@@ -2,6 +2,8 @@
  * W19: repeats an attack against a cluster with the etcd service, while a client reads, writes and watches through a
  * gateway.
  */
+import { errorText } from '../../../src/base/text.ts';
+import { GRPC_STATUS } from '../../../src/etcd/api/status.ts';
 import type { WorkerProcess } from '../../lib/processes/worker.ts';
 import { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import { RealGateway } from '../../lib/cluster/real-gateway.ts';
@@ -17,6 +19,18 @@ export interface GatewayAttackOptions extends Pick<AttackerSetup, 'attack' | 'se
   /** Members that the attacker controls. */
   readonly rogues: number;
   readonly seconds: number;
+}
+
+/** A busy or unreachable cluster can cause these. Any other error for a valid call is a lie that the gateway accepted. */
+const TRANSIENT_CODES: readonly number[] = [
+  GRPC_STATUS.UNAVAILABLE,
+  GRPC_STATUS.DEADLINE_EXCEEDED,
+  GRPC_STATUS.RESOURCE_EXHAUSTED,
+];
+
+function isFalseError(error: unknown): boolean {
+  const code = /"code":(\d+)/u.exec(errorText(error))?.[1];
+  return code !== undefined && !TRANSIENT_CODES.includes(Number(code));
 }
 
 /** `attacker` must be a new process. */
@@ -44,7 +58,7 @@ export async function attackGatewayClient(
     slowest[what] = Math.max(slowest[what], Math.round(performance.now() - sinceMs));
     return value;
   };
-  for (let count = 1; performance.now() < endMs; count++) {
+  const writeAndRead = async (count: number): Promise<void> => {
     await timed('put', gateway.put('a', String(count)));
     const read = await timed('get', gateway.get('a'));
     if (read !== String(count))
@@ -54,14 +68,22 @@ export async function attackGatewayClient(
     if (notified !== String(count))
       notes.broke(`an etcd client of a gateway was notified of ${notified} after writing ${count}`);
     notes.did('correct answers to an etcd client of a gateway', 2);
+  };
+  try {
+    for (let count = 1; performance.now() < endMs; count++) await writeAndRead(count);
+  } catch (error) {
+    // The error must not discard the lies that clients have accepted before it.
+    const text = `an etcd client of a gateway got the error ${errorText(error)}`;
+    if (isFalseError(error)) notes.broke(`${text}, which is false`);
+    else notes.unfinished(text);
   }
   const report = (await attacker.call({ type: 'cease' }, ANSWER_MS)) as AttackerReport;
   const seen = notes.report;
   const lies = Object.entries(report.did).map(([what, times]) => `${what}: ${times}`);
   return {
+    ...seen,
     did: {},
     broke: [...report.broke, ...seen.broke],
-    late: [],
     said: [
       `an etcd client of a gateway waited up to ${slowest.put} ms for a write, ${slowest.get} ms for a read, and ${slowest.event} ms for an event after both`,
       ...Object.entries(seen.did).map(([what, times]) => `${what}: ${times}`),

@@ -46,6 +46,8 @@ export type LoadWorkerRequest =
   | { readonly type: 'begin' }
   /** Begins a phase, and ends the one before. `pids` are the processes of the nodes. */
   | { readonly type: 'phase'; readonly name: RoundPhase; readonly pids: readonly number[] }
+  /** Replaces these processes, after a restart. */
+  | { readonly type: 'pids'; readonly pids: readonly number[] }
   | { readonly type: 'end'; readonly limits: TimeLimits }
   /** Only after `end`. The response is a `DataAuditResult`, or a text that says why there is none. */
   | ({ readonly type: 'audit' } & DataAuditOptions)
@@ -181,6 +183,9 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
       return null;
     case 'phase':
       marks[ROUND_PHASES.indexOf(request.name)] = performance.now();
+      stalls.pids = [process.pid, ...request.pids];
+      return null;
+    case 'pids':
       stalls.pids = [process.pid, ...request.pids];
       return null;
     case 'end':

@@ -78,7 +78,16 @@ function auditLine(audit: RoundResult['audits'][number]): string {
   return `audit at ${node}: ${pluralize(found, 'record')}, ${lost} lost, ${changed} changed, ${foreign} foreign${seen}`;
 }
 
-function logAuditLine({ node, entries, from, forged, omitted, forked }: LogAuditResult): string {
+function logAuditLine({
+  node,
+  entries,
+  from,
+  forged,
+  omitted,
+  forked,
+  unproven,
+}: LogAuditResult): string {
+  if (unproven > 0) return `log of ${node}: has an invalid certificate`;
   const range = `${pluralize(entries, 'entry', 'entries')}${from === null ? '' : ` from index ${from}`}`;
   return `log of ${node}: ${range}, ${forged} requests forged, ${omitted} writes omitted, ${forked} entries forked`;
 }

@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
 import type { LabAttack } from '../../../scripts/attack/attack.ts';
+import { candidatesAfter } from '../../../scripts/attack/lab/cluster.ts';
 import { assessRound } from '../../../scripts/attack/lab/judge.ts';
 import type { RoundMeasurements } from '../../../scripts/attack/lab/round.ts';
 import { ATTACK_TOLERANCES } from '../../../scripts/attack/lab/targets.ts';
+import { ClientHistory } from '../../../scripts/attack/load/history.ts';
+import { LogAuditor } from '../../../scripts/attack/load/log-audit.ts';
+import { verdictLabel } from '../../../scripts/attack/result.ts';
+import { invalidProofError } from '../../../src/backup/proven-snapshot.ts';
 import { makeAttackResult } from '../reports.ts';
 import {
   makeRound,
@@ -37,6 +42,10 @@ const lost = (kind: 'lost' | 'changed' | 'foreign') => ({
 });
 const exchanged = ({ replaced = [], waiting = [] }: Record<string, string[]>) => ({
   exchanges: { replaced: replaced.map((node) => ({ node, by: 'node9' })), waiting, voters: 4 },
+});
+const led = (leader: string, ...candidates: string[]) => ({
+  terms: { leader, before: 1, after: 1 + candidates.length },
+  candidates,
 });
 const deposed = { terms: { leader: 'node2', before: 1, after: 3 } };
 
@@ -92,6 +101,36 @@ test.each<
     OUTSIDER_ATTACK,
   ],
   ['no evidence, if the attack did nothing', { honest: honestViews(), rogue: nothing }, null],
+  [
+    'a traitor that leads again after honest nodes',
+    led('node1', 'node2', 'node3', 'node4', 'node1'),
+    null,
+  ],
+  [
+    'a traitor that succeeds itself',
+    led('node1', 'node1', 'node1'),
+    'traitors led 3 terms in a row',
+  ],
+  [
+    'the same after an honest leader',
+    led('node2', 'node1', 'node1'),
+    'traitors led 2 terms in a row',
+  ],
+  [
+    'two traitors in their turns',
+    { ...led('node1', 'node5', 'node2'), rogueIds: ['node1', 'node5'] },
+    null,
+  ],
+  [
+    'two traitors that take turns',
+    { ...led('node1', 'node5', 'node1'), rogueIds: ['node1', 'node5'] },
+    'traitors led 3 terms in a row',
+  ],
+  [
+    'a traitor that also begins the next epoch',
+    { ...led('node1', 'node1'), ...exchanged({ replaced: ['node1'] }) },
+    null,
+  ],
   ['a convicted node that a standby replaced', exchanged({ replaced: ['node1'] }), null],
   [
     'a convicted node that votes beside a standby',
@@ -211,4 +250,31 @@ test('an attack took place if its members performed the action that it is named 
     true,
     false,
   ]);
+});
+
+test('the candidates come from the logs of all honest nodes, because each may skip terms', () => {
+  const entered = (...terms: number[]) =>
+    terms.map((term) => JSON.stringify({ term, candidate: `node${term}`, code: 'entered-term' }));
+  const logs: Record<string, string[]> = { a: entered(2, 3, 10), b: entered(3, 4), c: entered(5) };
+  const cluster = { log: (id: string) => logs[id]!.join('\n') };
+  expect(candidatesAfter(cluster, ['a', 'b'], 2)).toEqual(['node3', 'node4', 'node10']);
+});
+
+test('a log with an invalid certificate is broken, but one that is merely unreadable is not', async () => {
+  const audit = (error: Error) => {
+    const log = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) };
+    return new LogAuditor(new ClientHistory()).audit('node2', log, []);
+  };
+  const logAudits = [await audit(invalidProofError('c/node2', 'no quorum'))];
+  expect(broken({ logAudits })).toEqual([
+    expect.stringMatching(/^the log has an invalid certificate at node2 .*no quorum/u),
+  ]);
+  await expect(audit(new Error('disk full'))).rejects.toThrow('disk full');
+});
+
+test('a round that ends before its attack could do harm is not judged', () => {
+  const rogue = { ...nothing, did: { writes: 9 }, unfinished: ['the quota was not reached'] };
+  const result = makeAttackResult(OUTSIDER_ATTACK, [makeRound({ rogue })]);
+  expect([verdictLabel(result), result.verdict]).toEqual(['not judged', 'failed']);
+  expect(result.reasons).toEqual([expect.stringContaining('the quota was not reached')]);
 });

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { afterAll, expect, test } from 'vitest';
-import { readLabReport } from '../../../scripts/attack/result.ts';
+import { NOT_JUDGED, readLabReport } from '../../../scripts/attack/result.ts';
 import { root, run } from '../../../scripts/lib/run.mjs';
 import { HARMS, typeOf, type Harm } from './harms.ts';
 import { sampled } from '../../support/size.ts';
@@ -126,8 +126,16 @@ test.for([
     reason: /the honest leader \w+ was deposed/u,
   },
 ])('the cluster falls to $name', { tags: 'long' }, async ({ hooks, flags, reason }) => {
-  const { verdict, reasons } = await attack(saved(hooks), flags);
-  expect([verdict, reasons]).toEqual(['fell', expect.stringMatching(reason)]);
+  const { verdict, reasons = '' } = await attack(saved(hooks), flags);
+  const found = reasons
+    .split('\n')
+    .filter((line) => reason.test(line.replace(`${NOT_JUDGED}: `, '')));
+  expect(found, reasons).not.toEqual([]);
+  // The lab must find the harm in any case. It may doubt its cause only if it has measured that the machine was slow.
+  if (!found.every((line) => line.startsWith(NOT_JUDGED))) expect(verdict).toBe('fell');
+  else
+    for (const line of found)
+      expect(line).toMatch(/, but the machine (?:was overloaded|is too slow)/u);
 });
 
 // The colluders race against the honest nodes, so the nodes' own reports say which verdict is right.
