@@ -19,7 +19,7 @@ export interface AttackPair {
 }
 
 function named(name: string): Mutant {
-  const found = MUTANTS.find((mutant) => mutant.name === name);
+  const found = MUTANTS.find((one) => one.name === name);
   if (found === undefined) throw new MutantError(`there is no mutant ${name}`);
   return found;
 }
@@ -28,20 +28,9 @@ function mutant(name: string, rule: string, why: string, ...edits: SourceEdit[])
   return { name, rule, why, edits };
 }
 
-const NO_QUORUM_CHECK: SourceEdit = [
-  "if (!isQuorum(signatures.keyring.voters, signers)) return failAsInvalid('no quorum');",
-  '',
-];
-
-const CERTIFICATES_UNCHECKED = mutant(
-  'certificates-unchecked',
-  'N5',
-  'a certificate needs the signatures of a quorum',
-  [
-    `if (certificate.headers.length === 0) return failAsInvalid('a quorum certificate has no headers');`,
-    'if (certificate.headers.length > 0) return null;',
-  ],
-);
+function either(a: RegExp, b: RegExp): RegExp {
+  return new RegExp(`${a.source}|${b.source}`, 'u');
+}
 
 const REQUESTS_UNSIGNED = mutant(
   'request-signatures-unchecked',
@@ -61,19 +50,6 @@ const REPEATS_EXECUTED = mutant(
   ],
 );
 
-const SLOWNESS_IGNORED: SourceEdit = [
-  'if (stalled || slow) suspectLeader',
-  'if (stalled) suspectLeader',
-];
-
-const REQUESTS_UNTIMED = mutant(
-  'requests-untimed',
-  'S1, S5',
-  'voters time requests, and replace a leader that does not serve them',
-  ...named('no-stalled-timer').edits,
-  SLOWNESS_IGNORED,
-);
-
 const HANDSHAKES_UNCHECKED = mutant(
   'handshakes-unchecked',
   'L1',
@@ -89,8 +65,8 @@ const FALSE_ANSWER = /clients accepted \d+ false answers/u;
 const EXECUTED_AGAIN = /a record's value differs|false answers \(increment/u;
 const MISDATED = /the timestamp of a write is false/u;
 const DEPOSED = /the honest leader \w+ was deposed/u;
+const OUT_OF_TURN = /terms in a row/u;
 const OUTAGE = /nothing was acknowledged for/u;
-const FALSELY_CONVICTED = /held evidence against \w+, which is honest/u;
 
 const DATA: readonly AttackPair[] = [
   {
@@ -110,18 +86,6 @@ const DATA: readonly AttackPair[] = [
     guarantees: ['different entries'],
   },
   {
-    attack: 'twin-boss',
-    mutant: mutant(
-      'twins-undetected',
-      'B6, section 1',
-      'a copy of a node stops, and quorums would tolerate it',
-      ['if (!detectsRollback) return null;', 'return null;'],
-      ...named('quorum-f-plus-1').edits,
-    ),
-    harm: FORKED,
-    guarantees: ['different entries'],
-  },
-  {
     attack: 'withheld-certificate',
     mutant: named('no-election-restriction'),
     harm: FORKED,
@@ -133,7 +97,7 @@ const DATA: readonly AttackPair[] = [
       'quorums-uncounted',
       'N4, N5',
       'a certificate needs the signatures of a quorum',
-      NO_QUORUM_CHECK,
+      ["if (!isQuorum(signatures.keyring.voters, signers)) return failAsInvalid('no quorum');", ''],
     ),
     harm: FORKED,
     guarantees: ['Certificates cannot be forged'],
@@ -141,8 +105,16 @@ const DATA: readonly AttackPair[] = [
   },
   {
     attack: 'forged-certificates',
-    mutant: CERTIFICATES_UNCHECKED,
-    harm: new RegExp(`${FORKED.source}|${DEPOSED.source}`, 'u'),
+    mutant: mutant(
+      'certificates-unchecked',
+      'N5',
+      'a certificate needs the signatures of a quorum',
+      [
+        `if (certificate.headers.length === 0) return failAsInvalid('a quorum certificate has no headers');`,
+        'if (certificate.headers.length > 0) return null;',
+      ],
+    ),
+    harm: either(FORKED, DEPOSED),
     guarantees: ['Certificates cannot be forged'],
   },
   {
@@ -277,7 +249,7 @@ const PROGRESS: readonly AttackPair[] = [
   {
     attack: 'vote-flood',
     mutant: named('no-suspicion-quorum'),
-    harm: DEPOSED,
+    harm: either(DEPOSED, OUT_OF_TURN),
     guarantees: ['neither begin a term'],
     isQuick: true,
   },
@@ -287,7 +259,8 @@ const PROGRESS: readonly AttackPair[] = [
       'return checkVoteBundle(bundle, signatures);',
       'return null;',
     ]),
-    harm: DEPOSED,
+    // A false leader may choose a base below committed entries.
+    harm: either(DEPOSED, FORKED),
     guarantees: ['neither begin a term'],
     isQuick: true,
   },
@@ -295,55 +268,29 @@ const PROGRESS: readonly AttackPair[] = [
     attack: 'dead-leader',
     mutant: mutant(
       'old-heartbeats-suffice',
-      'M2, S1',
+      'M2, S1, S5',
       'old heartbeats do not keep a dead leader in office, even if no request is timed',
       ...named('heartbeat-sequence-ignored').edits,
-      ...REQUESTS_UNTIMED.edits,
+      ...named('no-stalled-timer').edits,
+      ...named('slow-leader-kept').edits,
     ),
     harm: OUTAGE,
     guarantees: ['silent, stalls, censors', 'Replayed messages'],
   },
   {
-    attack: 'censor',
-    mutant: REQUESTS_UNTIMED,
-    harm: /the client victim waited/u,
-    guarantees: ['silent, stalls, censors'],
-  },
-  {
     attack: 'take-turns',
-    mutant: named('leader-chooses-successor'),
-    harm: /terms in a row/u,
-    guarantees: ['terms in a row'],
-  },
-  {
-    attack: 'stall',
     mutant: mutant(
-      'slowness-ignored',
-      'S5',
-      'a leader that answers just in time is replaced',
-      SLOWNESS_IGNORED,
+      'leader-succeeds-itself',
+      'S1',
+      'a leader can resign only in favour of the next candidate',
+      ['if (wanted === s.term + 1) suspectLeader', 'if (wanted > s.term) suspectLeader'],
     ),
-    harm: /a slow leader must/u,
-    guarantees: ['A slow leader'],
+    harm: OUT_OF_TURN,
+    guarantees: ['terms in a row'],
   },
 ];
 
-const EVIDENCE_AND_STRANGERS: readonly AttackPair[] = [
-  {
-    attack: 'contradict',
-    mutant: named('contradictions-unseen'),
-    harm: /no honest node holds evidence/u,
-    guarantees: ['contradicts itself'],
-  },
-  {
-    attack: 'false-evidence',
-    mutant: mutant('any-evidence-convicts', 'V1, V3', 'only a contradiction convicts a node', [
-      'const problem = evidenceProblem(evidence, digest); if (problem !== null) return failAsInvalid(problem);',
-      '',
-    ]),
-    harm: FALSELY_CONVICTED,
-    guarantees: ['No honest node is ever convicted'],
-  },
+const STRANGERS: readonly AttackPair[] = [
   {
     attack: 'other-member',
     mutant: HANDSHAKES_UNCHECKED,
@@ -353,9 +300,4 @@ const EVIDENCE_AND_STRANGERS: readonly AttackPair[] = [
   },
 ];
 
-export const ATTACK_PAIRS: readonly AttackPair[] = [
-  ...DATA,
-  ...CLIENTS,
-  ...PROGRESS,
-  ...EVIDENCE_AND_STRANGERS,
-];
+export const ATTACK_PAIRS: readonly AttackPair[] = [...DATA, ...CLIENTS, ...PROGRESS, ...STRANGERS];

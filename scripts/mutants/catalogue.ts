@@ -1,4 +1,5 @@
 /** All mutants. */
+import { GUARANTEE_MUTANTS } from './by-guarantees.ts';
 import { MESSAGE_MUTANTS } from './by-messages.ts';
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS } from './by-seeds.ts';
@@ -10,4 +11,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEED_MUTANTS,
   ...TEST_MUTANTS,
   ...MESSAGE_MUTANTS,
+  ...GUARANTEE_MUTANTS,
 ];

@@ -1,5 +1,5 @@
 /**
- * Tests that each guarantee names rules in titles of tests, and attacks of the lab, because a guarantee needs evidence.
+ * Tests that each guarantee names rules in titles of tests, and cites only what fails without the defence.
  * Also tests that each power of an attacker has a fault, an attack or a test that exercises it.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -8,6 +8,9 @@ import { expect, test } from 'vitest';
 import { LAB_ATTACKS } from '../../scripts/attack/catalogue.ts';
 import { ATTACK_TOLERANCES } from '../../scripts/attack/lab/targets.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
+import { MUTANTS } from '../../scripts/mutants/catalogue.ts';
+import { readScenarios, type Mutant } from '../../scripts/mutants/mutant.ts';
 import { listAllAttacks } from '../../scripts/adversary/random-plans.ts';
 import { SIM_FEATURES } from '../../scripts/sim/simulator/features.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from '../../scripts/sim/simulator/protocol-profiles.ts';
@@ -20,7 +23,7 @@ const page = read('docs/fault-model.md').replaceAll(/\[([^\]]+)\]\([^)]+\)/gu, '
 const [, guaranteed = ''] = /^## Guarantees\n(.*?)^## /msu.exec(page) ?? [];
 const guarantees = [
   ...guaranteed.matchAll(
-    /^- \*\*(?<guarantee>[^*]+)\*\*[^(]*\((?<rules>[^;)]+);\s(?<attacks>[^)]+)\)/gmu,
+    /^- \*\*(?<guarantee>[^*]+)\*\*[^(]*\((?<rules>[^;)]+);\s(?<evidence>[^)]+)\)/gmu,
   ),
 ].map(({ groups = {} }) => groups);
 
@@ -34,18 +37,50 @@ const tested = new Set(
     .flatMap((title) => title.match(/\b[A-Z]\d+\b/gu) ?? []),
 );
 
-test('every guarantee has its rules and attacks', () => {
+test('every guarantee has its rules and evidence', () => {
   expect(guarantees.length).toBeGreaterThan(12);
   expect(guarantees).toHaveLength(guaranteed.match(/^- /gmu)?.length ?? 0);
 });
 
-test.each(guarantees)('$guarantee', ({ rules: cited = '', attacks = '' }) => {
-  for (const rule of cited.split(/,\s+/u)) {
+const scenarios = readScenarios(REPO_ROOT);
+
+/** The mutants on which a scenario or a test file fails. */
+function mutantsDetectedBy(file: string): readonly Mutant[] {
+  const breaks = scenarios.find(({ name }) => `${name}.scenario` === file)?.breaks ?? [];
+  return MUTANTS.filter((mutant) => mutant.test === file || breaks.includes(mutant.name));
+}
+
+test.each(guarantees)('$guarantee', ({ guarantee = '', rules = '', evidence = '' }) => {
+  const cited = rules.split(/,\s+/u);
+  for (const rule of cited) {
     expect(RULES).toContain(rule);
     expect(tested).toContain(rule);
   }
-  const known = LAB_ATTACKS.map(({ name }) => name);
-  for (const [, name] of attacks.matchAll(/`([^`]+)`/gu)) expect(known).toContain(name);
+  const names = [...evidence.matchAll(/`([^`]+)`/gu)].map(([, name = '']) => name);
+  const paired = ATTACK_PAIRS.filter((pair) =>
+    pair.guarantees.some((words) => guarantee.includes(words)),
+  );
+  const [files, attacks] = [
+    names.filter((name) => name.includes('.')),
+    names.filter((name) => !name.includes('.')),
+  ];
+  expect(names).not.toEqual([]);
+  expect(new Set(attacks)).toEqual(new Set(paired.map(({ attack }) => attack)));
+  for (const file of files) {
+    const removed = mutantsDetectedBy(file).flatMap(({ rule }) => rule.split(', '));
+    expect(
+      removed.some((rule) => cited.includes(rule)),
+      `${file} must detect a mutant of ${rules}`,
+    ).toBe(true);
+  }
+});
+
+test('the pairs of attacks and mutants name guarantees of the page', () => {
+  for (const words of ATTACK_PAIRS.flatMap((pair) => pair.guarantees))
+    expect(
+      guarantees.filter(({ guarantee }) => guarantee?.includes(words)),
+      words,
+    ).toHaveLength(1);
 });
 
 test('the page has the limits of the attack lab', () => {
