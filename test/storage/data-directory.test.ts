@@ -157,7 +157,7 @@ describe('the data directory', () => {
       for (const found of [/is missing|missing files/u, null]) {
         await using directory = await openDataDirectory(path);
         if (found === null) expect(directory.damage.state).toBeNull();
-        else expect(directory.damage.state).toMatch(found);
+        else expect(directory.damage.state).toEqual(expect.stringMatching(found));
         expect(directory.damage.log).toBeNull();
         expect(await keysOf(directory.state)).toEqual([]);
         expect(directory.log.getSync(utf8('kept'))).toBeDefined();
