@@ -114,9 +114,11 @@ function appendsOf(max: number, suffix = ''): Variants<[NodeId], PeerMessage> {
 export const OF_PEERS: Record<PeerMessage['kind'], Variants<[sender: NodeId], PeerMessage>> = {
   'append-entries': { ...appendsOf(limits.acceptAheadMax), ...appendsOf(1, ', one entry') },
   entries: mapVariants(CONTENTS, (make) => (sender) => {
-    const entries = invent(make(sender, limits.fetchEntriesMax));
-    const leader = sender === LEADER ? appendOf(sender, entries).signed : null;
-    const headers = leader === null ? headersOf(longChain()) : [];
+    const contents = make(sender, limits.fetchEntriesMax);
+    const chain = invent([...contents, ...times(limits.fetchHeadersMax, () => new Uint8Array())]);
+    const entries = chain.slice(0, contents.length);
+    const headers = headersOf(chain.slice(contents.length));
+    const leader = sender === LEADER ? appendOf(sender, chain).signed : null;
     return withBody(sender, { kind: 'entries', body: { entries, headers, leader, commit: null } });
   }),
   succession: proofsBy((sender, body) => withBody(sender, { kind: 'succession', body })),

@@ -27,7 +27,7 @@ const OF_MEMBERS = {
   points: SLOW_POINTS,
   roles: clientsMax,
   commands: SIGNATURES,
-  hashes: 2 * SIGNATURES + CERTIFICATE_HASHES,
+  hashes: 2 * SIGNATURES + limits.fetchHeadersMax + CERTIFICATE_HASHES,
 };
 
 const COUNTS_MAX: Record<Sender, Counts> = {

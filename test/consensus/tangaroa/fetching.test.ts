@@ -230,7 +230,7 @@ test('M6: a node verifies only the entries of an answer that it can use', () => 
   const p = new ScriptedPeers(2);
   const entries = p.chain(1, 6);
   p.appends(entries.slice(0, 2));
-  p.responds([1, 3], entries[1]!, entries[1]!);
+  p.responds([1, 3], entries[1]!, entries[1]);
   expect(p.status.committed).toEqual(positionOf(entries[1]!));
   const kept = (body: Partial<FetchedEntriesBody>): readonly Entry[] | null => {
     const whole = { entries, headers: [], leader: null, commit: null, ...body };
