@@ -56,13 +56,39 @@ function observeCalls(
   return () => void Reflect.set(owner, name, original);
 }
 
+function countInto(cost: FrameCost): readonly (() => void)[] {
+  return [
+    observeCalls(Point, 'fromBytes', () => cost.points++),
+    observeCalls(ByteReader.prototype, 'skipBytes', () => cost.commands++),
+    observeCalls(String.prototype, 'split', (_, text) => {
+      if ((text as string).startsWith('writer:')) cost.roles++;
+    }),
+    observeCalls(TokenBucket.prototype, 'take', ([us]) => (cost.chargedUs += us as number)),
+    observeCalls(
+      ClientFairScheduler.prototype,
+      'charge',
+      ([, us]) => (cost.chargedUs += us as number),
+    ),
+    observeCalls(
+      RunningClock.prototype,
+      'worked',
+      ([ms]) => (cost.clockedUs += 1_000 * (ms as number)),
+    ),
+  ];
+}
+
+/** Counting replaces methods, which makes V8 discard compiled code. So `time` counts only verifications and hashes. */
+export type MeterMode = 'count' | 'time';
+
 /** A receiver must use the meter's `ed25519` and `context`. */
 export class FrameMeter {
   readonly ed25519: Ed25519;
   readonly context: WireContext;
+  readonly #mode: MeterMode;
   #cost: FrameCost = { ...NOTHING };
 
-  constructor() {
+  constructor(mode: MeterMode = 'count') {
+    this.#mode = mode;
     const { ed25519, context, clusterId } = cluster;
     this.ed25519 = {
       ...ed25519,
@@ -80,24 +106,7 @@ export class FrameMeter {
 
   measure(work: () => void): FrameCost {
     const cost = (this.#cost = { ...NOTHING });
-    const ends = [
-      observeCalls(Point, 'fromBytes', () => cost.points++),
-      observeCalls(ByteReader.prototype, 'skipBytes', () => cost.commands++),
-      observeCalls(String.prototype, 'split', (_, text) => {
-        if ((text as string).startsWith('writer:')) cost.roles++;
-      }),
-      observeCalls(TokenBucket.prototype, 'take', ([us]) => (cost.chargedUs += us as number)),
-      observeCalls(
-        ClientFairScheduler.prototype,
-        'charge',
-        ([, us]) => (cost.chargedUs += us as number),
-      ),
-      observeCalls(
-        RunningClock.prototype,
-        'worked',
-        ([ms]) => (cost.clockedUs += 1_000 * (ms as number)),
-      ),
-    ];
+    const ends = this.#mode === 'count' ? countInto(cost) : [];
     const began = process.cpuUsage();
     try {
       work();

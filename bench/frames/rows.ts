@@ -33,7 +33,7 @@ import {
 } from './cluster.ts';
 import { signedChange, type Variants } from './contents.ts';
 import { HELLO, OF_CLIENTS, OF_PEERS, OF_SNAPSHOTS, OF_STRANGERS, TO_CLIENTS } from './messages.ts';
-import { FrameMeter, type FrameCost } from './meter.ts';
+import { FrameMeter, type FrameCost, type MeterMode } from './meter.ts';
 import { createNode, type MeteredNode } from './node.ts';
 
 export type Sender =
@@ -53,7 +53,7 @@ export interface FrameRow {
   readonly kind: string;
   readonly variant: string;
   /** Hands the frame to a new receiver. */
-  readonly measure: () => Promise<FrameCost & { readonly bytes: number }>;
+  readonly measure: (mode?: MeterMode) => Promise<FrameCost & { readonly bytes: number }>;
 }
 
 export type MeasuredFrame = Omit<FrameRow, 'measure'> & Awaited<ReturnType<FrameRow['measure']>>;
@@ -78,14 +78,19 @@ function rowsOf(
   frames: readonly Frame[],
   sender: Sender,
   states: readonly ReceiverState[],
-  deliver: (frame: Uint8Array, state: ReceiverState, of: Frame) => Promise<FrameCost>,
+  deliver: (
+    frame: Uint8Array,
+    meter: FrameMeter,
+    state: ReceiverState,
+    of: Frame,
+  ) => Promise<FrameCost>,
 ): FrameRow[] {
   return frames.flatMap((of) =>
     states.map((state) => {
       const { kind, variant, bytes } = of;
-      const measure: FrameRow['measure'] = async () => {
+      const measure: FrameRow['measure'] = async (mode) => {
         const frame = bytes();
-        return { ...(await deliver(frame, state, of)), bytes: frame.length };
+        return { ...(await deliver(frame, new FrameMeter(mode), state, of)), bytes: frame.length };
       };
       return { sender, state, kind, variant, measure };
     }),
@@ -133,11 +138,11 @@ function showSignedChange(node: MeteredNode): void {
 
 async function withNode(
   self: NodeId,
+  meter: FrameMeter,
   state: ReceiverState,
   prepare: (node: MeteredNode) => Promise<void> | void,
   deliver: (node: MeteredNode) => void,
 ): Promise<FrameCost> {
-  const meter = new FrameMeter();
   const node = await createNode(self, meter, state === 'repairing');
   if (state === 'running') await runNode(node, self);
   if (state === 'repairing') node.host.start();
@@ -151,7 +156,7 @@ async function withNode(
 }
 
 function fromPeer(from: NodeId): Parameters<typeof rowsOf>[3] {
-  return (frame, state, { kind, variant }) => {
+  return (frame, meter, state, { kind, variant }) => {
     const self = kind.startsWith('forward') && from === FOLLOWER ? LEADER : RECEIVER;
     const prepare = async (node: MeteredNode): Promise<void> => {
       if (from === STANDBY) return removeStandby(node);
@@ -159,21 +164,24 @@ function fromPeer(from: NodeId): Parameters<typeof rowsOf>[3] {
       // A leader with a pending change would want no other.
       if (self !== LEADER || variant.includes('repeated')) showSignedChange(node);
     };
-    return withNode(self, state, prepare, ({ host }) => host.peerFrame(from, frame));
+    return withNode(self, meter, state, prepare, ({ host }) => host.peerFrame(from, frame));
   };
 }
 
-function fromClient(frame: Uint8Array, state: ReceiverState): Promise<FrameCost> {
+function fromClient(
+  frame: Uint8Array,
+  meter: FrameMeter,
+  state: ReceiverState,
+): Promise<FrameCost> {
   const deliver = ({ host }: MeteredNode): void => {
     host.charge('client', CLIENT.id, frame.length * WORK_COST_US.byteRead);
     host.clientFrame(CLIENT.id, frame);
   };
-  return withNode(RECEIVER, state, showSignedChange, deliver);
+  return withNode(RECEIVER, meter, state, showSignedChange, deliver);
 }
 
 /** Measures the whole handshake up to this frame. */
-function fromStranger(frame: Uint8Array): Promise<FrameCost> {
-  const meter = new FrameMeter();
+function fromStranger(frame: Uint8Array, meter: FrameMeter): Promise<FrameCost> {
   const { context, ed25519 } = meter;
   const secretKey = cluster.secretKeys.get(RECEIVER) as Uint8Array;
   const acceptor = new HandshakeAcceptor(
@@ -193,8 +201,7 @@ function fromStranger(frame: Uint8Array): Promise<FrameCost> {
   return Promise.resolve(meter.measure(() => frames.forEach((each) => handlers.frame(each))));
 }
 
-function toClient(frame: Uint8Array): Promise<FrameCost> {
-  const meter = new FrameMeter();
+function toClient(frame: Uint8Array, meter: FrameMeter): Promise<FrameCost> {
   const engine = new ClientEngine(
     { genesis: GENESIS, secretKey: CLIENT.secretKey },
     {

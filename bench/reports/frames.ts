@@ -9,8 +9,8 @@ import { EMPTY_REPORT_DATA, type ReportData } from '../run/result.ts';
 import type { MeasurementFailure } from '../run/rounds.ts';
 import { selectTiming, type BenchReport } from './plan.ts';
 
-/** The fastest run counts, because noise and the compiler only add time. */
-const RUNS = 3;
+/** The fastest round counts, because noise and the compiler only add time. */
+const ROUNDS = ['count', 'time', 'time'] as const;
 const SHOWN_ROWS = 6;
 
 function nameOf({ kind, variant, state }: Omit<FrameRow, 'measure'>): string {
@@ -21,24 +21,23 @@ export async function measureFrames(
   rows: readonly FrameRow[],
   { isLate, log }: Pick<BenchRunContext, 'isLate' | 'log'>,
 ): Promise<ReportData> {
-  const frames: MeasuredFrame[] = [];
+  const frames = new Map<FrameRow, MeasuredFrame>();
   const failures: MeasurementFailure[] = [];
-  for (const { measure, ...row } of rows) {
-    if (isLate()) break;
-    const where = `${row.sender}: ${nameOf(row)}`;
-    log(where);
-    try {
-      let fastest = await measure();
-      for (let run = 1; run < RUNS; run++) {
-        const cost = await measure();
-        if (cost.cpuUs < fastest.cpuUs) fastest = cost;
+  for (const [round, mode] of ROUNDS.entries())
+    for (const row of rows) {
+      if (isLate()) break;
+      const { measure, ...named } = row;
+      const where = `${row.sender}: ${nameOf(row)}`;
+      log(where);
+      try {
+        const cost = await measure(mode);
+        const known = frames.get(row) ?? { ...named, ...cost };
+        frames.set(row, { ...known, cpuUs: Math.min(known.cpuUs, cost.cpuUs) });
+      } catch (error) {
+        failures.push({ where, round: round + 1, message: messageOf(error) });
       }
-      frames.push({ ...row, ...fastest });
-    } catch (error) {
-      failures.push({ where, round: 1, message: messageOf(error) });
     }
-  }
-  return { ...EMPTY_REPORT_DATA, frames, failures };
+  return { ...EMPTY_REPORT_DATA, frames: [...frames.values()], failures };
 }
 
 /** The rows of each sender, the costliest first. */
@@ -48,6 +47,7 @@ function bySender(frames: readonly MeasuredFrame[]): (readonly [string, Measured
   return [...senders].map((sender) => [sender, sorted.filter((row) => row.sender === sender)]);
 }
 
+const count = (value: number): string => value.toLocaleString('en-US');
 const milliseconds = (us = 0): string => formatNumber(Number((us / 1_000).toFixed(1)));
 
 function tableOf(frames: readonly MeasuredFrame[]): TextTable {
@@ -68,11 +68,11 @@ function tableOf(frames: readonly MeasuredFrame[]): TextTable {
     ],
     rows: frames.map((frame) => [
       nameOf(frame),
-      formatNumber(Math.round(frame.bytes / 1_024)),
+      count(Math.ceil(frame.bytes / 1_024)),
       milliseconds(frame.cpuUs),
       milliseconds(frame.chargedUs),
-      formatNumber(frame.verifications),
-      formatNumber(frame.points),
+      count(frame.verifications),
+      count(frame.points),
     ]),
   };
 }
@@ -91,7 +91,7 @@ export const framesReport: BenchReport = {
   title: 'Costs of frames at their limits',
   flags: ['minutes'],
   plan: (options) => ({
-    pace: { ...selectTiming(options), rounds: 1 },
+    pace: { ...selectTiming(options), rounds: ROUNDS.length },
     rows: [],
     notes: [],
     // The rows make keys and signatures when they are loaded, which other reports need not wait for.
