@@ -82,7 +82,7 @@ export interface FormerKeysReport {
 const FORGERY_ADVICE =
   'Either former keys of voters have signed a forgery, or more nodes have lied than the cluster tolerates. Use only files whose origin you trust';
 const STALE_TAIL_ADVICE =
-  'So the cluster has never committed them: the node was cut off, or somebody has added them. Start the node so that it catches up, or use a log or a backup of a later epoch';
+  'So the cluster has never committed them: the node was cut off, or somebody has added them. Start the node so that it catches up, or use a log or a backup of a later epoch. If only this node of your own is left, name its directory in --cluster, too: a restore then lacks all later changes and writes';
 
 /**
  * Compares each prefix with all `known` epochs, because a forger omits or forks those in its own directory.

@@ -105,8 +105,9 @@ async function createReplayChecker(
   { genesis, verifier, machine, database, onWarning }: ChainReplayDeps,
 ): Promise<ReplayChecker | null> {
   if (onWarning === undefined) return null;
+  const { service } = genesis.document;
   const checker = new ReplayChecker({
-    isBuiltIn: customStateMachineName(genesis.document.service, machine.name) === undefined,
+    isKeyValue: service !== 'etcd' && customStateMachineName(service, machine.name) === undefined,
     records: () => readStateRecords(database),
     onWarning,
   });

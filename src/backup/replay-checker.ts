@@ -9,8 +9,8 @@ import { SnapshotPartWriter, type StateRecord } from '../replica/snapshots/parts
 import { STATE_MACHINE_NAME_FILE } from '../storage/data-directory.ts';
 
 export interface ReplayCheckerDeps {
-  /** Whether the state machine of the cluster's service executes the log. */
-  readonly isBuiltIn: boolean;
+  /** Whether the key-value service executes the log. The commands of etcd have the opcode of custom ones. */
+  readonly isKeyValue: boolean;
   /** Reads the state that the replay has built so far. */
   readonly records: () => AsyncIterable<readonly StateRecord[]>;
   readonly onWarning: (text: string) => void;
@@ -43,10 +43,10 @@ export class ReplayChecker {
     this.#deps.onWarning(warning);
   }
 
-  /** No warning is certain: a client can also send such a command to a built-in service, which rejects it. */
+  /** No warning is certain: a client can also send such a command to the key-value service, which rejects it. */
   #findCustomCommand(entry: Entry): string | null {
     const isFound =
-      this.#deps.isBuiltIn &&
+      this.#deps.isKeyValue &&
       requestsOfEntry(entry).some(({ commands }) =>
         commands.some((command) => command[0] === CUSTOM_MACHINE_OPCODES.command),
       );

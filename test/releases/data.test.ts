@@ -6,7 +6,7 @@
  * the key-value nodes were killed after a backup and further writes, and hold a value that has expired since.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -176,5 +176,19 @@ test.for([
       ]);
       expect([code, (out + err).includes(warns ? warning : 'locks out')]).toEqual([0, warns]);
     }
+  },
+);
+
+test(
+  'B4: a restore replays a log of the etcd service past a checkpoint, and warns of nothing false',
+  LONG,
+  async () => {
+    await using cluster = await left('1e9134d-etcd');
+    await cluster.start();
+    expect(await cluster.run(['backup', 'backup', '--key=admin'])).toMatchObject({ code: 0 });
+    await cluster.end('SIGTERM');
+    rmSync(path.join(cluster.dataDirectory('node1'), 'snapshots'), { recursive: true });
+    const { code, err } = await cluster.run(['restore', 'c/node1', '--to=new', '--cluster=c']);
+    expect([code, err]).toEqual([0, expect.not.stringMatching(/custom state machine|checkpoint/u)]);
   },
 );
