@@ -207,6 +207,7 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProg
   );
   const connection: Connection = {
     send: (frame) => {
+      turns.onSent();
       if (ws.readyState === ws.OPEN) ws.send(frame, { binary: true });
     },
     get bufferedBytes() {

@@ -9,6 +9,8 @@ import { setImmediate } from '../platform/clock.ts';
 
 /** Verifying this many answers takes about a millisecond. */
 export const FRAMES_PER_TURN = 8;
+/** Each sent frame lets one answer pass uncounted, or a busy program would get few answers. A node can save up this many. */
+const ANSWERS_OWED_MAX = 256;
 
 interface WaitingFrame {
   readonly bytes: number;
@@ -21,9 +23,14 @@ export class ReceiveTurns {
   readonly #waiting: WaitingFrame[] = [];
   #frames = 0;
   #bytes = 0;
+  #answersOwed = 0;
 
   constructor(ws: Pick<WebSocket, 'pause' | 'resume'>) {
     this.#ws = ws;
+  }
+
+  onSent(): void {
+    this.#answersOwed = Math.min(this.#answersOwed + 1, ANSWERS_OWED_MAX);
   }
 
   /** Handles a frame at once, or in order in a later turn. */
@@ -44,7 +51,8 @@ export class ReceiveTurns {
 
   /** The counts restart only when they reach a bound, so that a quiet link needs no callback for each frame. */
   #handle(bytes: number, handle: () => void): void {
-    this.#frames++;
+    if (this.#answersOwed > 0) this.#answersOwed--;
+    else this.#frames++;
     this.#bytes += bytes;
     if (this.#isOver) setImmediate(() => this.#beginTurn());
     handle();

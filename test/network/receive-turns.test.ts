@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
 import { createNodeTransport } from '../../src/network/client-transport.ts';
-import { FRAMES_PER_TURN } from '../../src/network/receive-turns.ts';
+import { FRAMES_PER_TURN, ReceiveTurns } from '../../src/network/receive-turns.ts';
 import { once } from '../support/wait.ts';
 
 /** The server sends all frames at once, and closes. Returns their first bytes, by the turn in which they arrived. */
@@ -42,3 +42,11 @@ test.each([
     expect(Math.max(...turns.map(({ length }) => length))).toBeLessThanOrEqual(2 * perTurn);
   },
 );
+
+test('answers to the frames that the client has sent wait for no turn', () => {
+  const turns = new ReceiveTurns({ pause: () => undefined, resume: () => undefined });
+  let handled = 0;
+  for (let sent = 0; sent < 100; sent++) turns.onSent();
+  for (let received = 0; received < 200; received++) turns.run(100, () => handled++);
+  expect(handled).toBe(100 + FRAMES_PER_TURN);
+});
