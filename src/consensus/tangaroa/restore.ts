@@ -66,6 +66,8 @@ export function createTangaroaState(
   // E5: restores the proof of the leader's election from the term's first entry, because the term record may lack it.
   for (const { content } of recovered.tail)
     if (content.kind === 'term') applyTermProof(s, { type: 'bundle', bundle: content.bundle });
+  // A voter that is far behind lacks that entry, but may have entered the term by its bundle.
+  if (!s.leader.proven) applyTermProof(s, s.proof);
   return s;
 }
 

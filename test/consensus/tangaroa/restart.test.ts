@@ -78,3 +78,16 @@ test('V3: the range in which a voter must stay silent survives a restart, even i
   expect(p.status.accepted).toEqual(positionOf(d[3]!));
   expectConsistent(p);
 });
+
+test('E5, S1: a voter that has entered its term by a vote bundle still knows its leader after a restart', () => {
+  const p = new ScriptedPeers(4);
+  const opening = p.termEntry(2, p.chain(1, 3).at(-1));
+  const term = { type: 'bundle', bundle: p.bundle(2) } as const;
+  p.tell(3, p.body(3, { kind: 'proof', body: { term, commit: null } }));
+  p.restart(4);
+  for (let beats = 0; beats < 30; beats++) {
+    p.heartbeats(opening);
+    p.run(100);
+  }
+  expect([p.status.leader, p.requestedTerms]).toEqual(['n2', []]);
+});
