@@ -4,15 +4,16 @@
  */
 import { assert } from '../../../../src/base/assert.ts';
 import type { TangaroaClient } from '../../../../src/client/client.ts';
-import { chainHasher, positionOf, type Entry } from '../../../../src/consensus/model/entry.ts';
-import type { AppendEntriesSequence } from '../../../../src/consensus/model/ids.ts';
+import { headerKindOf, positionOf } from '../../../../src/consensus/model/entry.ts';
+import type { AppendEntriesSequence, LogIndex } from '../../../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../../../src/consensus/model/message.ts';
-import { NO_POSITION } from '../../../../src/consensus/model/position.ts';
+import { NO_POSITION, type Position } from '../../../../src/consensus/model/position.ts';
 import type { ClientRequest } from '../../../../src/consensus/model/request.ts';
-import { batchOf, createNextEntry } from '../../../../src/consensus/requests.ts';
 import type { TangaroaState } from '../../../../src/consensus/tangaroa/state.ts';
 import { decodeClientMessage } from '../../../../src/wire/client.ts';
+import { encodeEntryContent } from '../../../../src/wire/payload.ts';
 import { encodePeerMessage } from '../../../../src/wire/peer.ts';
+import { makeEntry } from '../../../lib/protocol/make-entry.ts';
 import { NarrowLink } from '../catch-up/narrow-link.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
 import type { SimCluster } from '../cluster.ts';
@@ -22,12 +23,15 @@ import type { SimNode } from '../node/node.ts';
 const CHAIN = { entries: 32, valueBytes: 125_000, everyMs: 4 };
 const LINK = { linkBytesPerMs: 2_000, distanceMs: 10, isFair: true };
 const TRANSFER_MS = (CHAIN.entries * CHAIN.valueBytes) / LINK.linkBytesPerMs;
-/** The fault model: "Writes wait until that voter has caught up", which can take eight times as long as the transfer. */
+/** The fault model: "Writes wait until that voter has caught up", which with four voters can take eight times as long as the transfer. */
 const BOUND_MS = 8 * TRANSFER_MS;
+/** A node that has just started holds back its Responses (B6). */
+const START_MS = 1_500;
 const SETTLE_MS = 200;
 
 /** All nodes must have started. Leaves the traitors stopped. */
 export async function outlastLongChain(world: SimCluster, client: TangaroaClient): Promise<void> {
+  await world.run(START_MS);
   const request = await makeLargeRequest(world, client);
   const [lagging, ...others] = world.honestNodes.filter(({ up }) => up) as [SimNode, ...SimNode[]];
   const traitors = world.nodes.filter(({ isHonest }) => !isHonest);
@@ -37,8 +41,8 @@ export async function outlastLongChain(world: SimCluster, client: TangaroaClient
   const preparing = others.at(-1) as SimNode;
   for (const traitor of traitors) {
     const { deps, epoch, term } = stateOf(traitor);
-    const [kind, accepted] = ['append-entries-response', positionOf(tip)] as const;
-    const signed = deps.sign({ kind, epoch, term, accepted, prepared: NO_POSITION });
+    const kind = 'append-entries-response';
+    const signed = deps.sign({ kind, epoch, term, accepted: tip, prepared: NO_POSITION });
     send(world, traitor, [preparing], { kind, signed });
   }
   await world.run(world.scheduler.nowMs + SETTLE_MS);
@@ -94,28 +98,40 @@ async function makeLargeRequest(world: SimCluster, client: TangaroaClient): Prom
   return requests[0] as ClientRequest;
 }
 
-/** Returns the last entry. */
+/** Returns the position of the last entry. */
 async function proposeChain(
   world: SimCluster,
   leader: SimNode,
   voters: readonly SimNode[],
   request: ClientRequest,
-): Promise<Entry> {
-  const s = stateOf(leader);
-  const { role, deps, epoch, term } = s;
+): Promise<Position> {
+  const { role, deps, epoch, term } = stateOf(leader);
   assert(role.type === 'leader', 'a traitor leads first');
-  const naming = chainHasher(deps.digest);
-  let tip: Entry | null = null;
+  const content = { kind: 'batch', isMetered: true, requests: [request] } as const;
+  const payload = encodeEntryContent(content);
+  let tip = positionOf(role.tip);
   for (let count = 1; count <= CHAIN.entries; count++) {
-    const parent = tip ?? role.tip;
-    tip = createNextEntry(s, parent, batchOf(s, [request]), { ...deps, naming });
-    const sequence = (role.sequence + count) as AppendEntriesSequence;
-    const [kind, previous, head] = ['append-entries', positionOf(parent), positionOf(tip)] as const;
-    const signed = deps.sign({ kind, epoch, term, previous, head, sequence });
-    send(world, leader, voters, { kind, signed, entries: [tip], commit: null });
+    const previous = tip;
+    const [index, { timestamp }] = [(previous.index + 1) as LogIndex, role.tip.header];
+    const fields = {
+      index,
+      epoch,
+      term,
+      parent: previous.hash,
+      kind: headerKindOf(content),
+      timestamp,
+    };
+    const entry = makeEntry(fields, payload, content, deps.digest);
+    tip = positionOf(entry);
+    const [kind, sequence] = [
+      'append-entries',
+      (role.sequence + count) as AppendEntriesSequence,
+    ] as const;
+    const signed = deps.sign({ kind, epoch, term, previous, head: tip, sequence });
+    send(world, leader, voters, { kind, signed, entries: [entry], commit: null });
     await world.run(world.scheduler.nowMs + CHAIN.everyMs);
   }
-  return tip as Entry;
+  return tip;
 }
 
 function stateOf({ core }: SimNode): TangaroaState {

@@ -71,8 +71,9 @@ export function drawProgressPlan(
       hasLargeWrites || drawn.snapshots === null ? null : spacedOut(drawn.snapshots, nodes),
     progress: { distanceMs, slow, absent, hasLargeWrites, standby, hasLongChain: false },
   };
+  // The fault model bounds the time of this failover only for four voters.
   const isChainPossible =
-    fixed.attacks === null && plan.stormMs === 0 && traitors.length === faultsTolerated(nodes);
+    fixed.attacks === null && plan.stormMs === 0 && nodes === 4 && traitors.length === 1;
   return isChainPossible && random.chance(1, 6) ? withLongChain(plan) : plan;
 }
 
