@@ -23,6 +23,7 @@ jobs:
             fuzzer,
             modules,
             simulations,
+            outages,
             clusters,
             releases,
             operations,

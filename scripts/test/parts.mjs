@@ -9,6 +9,8 @@ const FOLDERS = {
   tools: ['attack', 'bench', 'checks', 'fuzz', 'mutants', 'playground'],
 };
 
+const OUTAGES = 'test/sim/honest-failures/';
+
 /** @param {readonly string[]} folders */
 const only = (folders) => folders.map((folder) => `test/${folder}/`);
 
@@ -23,7 +25,8 @@ export const TEST_PARTS = {
       .flat()
       .map((folder) => `--exclude=test/${folder}/**`),
   ],
-  simulations: only(FOLDERS.simulations),
+  simulations: [...only(FOLDERS.simulations), `--exclude=${OUTAGES}**`],
+  outages: [OUTAGES],
   clusters: only(FOLDERS.clusters),
   releases: only(FOLDERS.releases),
   operations: [THIRD_WORKER, ...only(FOLDERS.operations)],

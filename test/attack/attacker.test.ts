@@ -91,6 +91,7 @@ function outside(): OutsiderContext {
     say: (line) => notes.say(line),
     broke: (guarantee) => notes.broke(guarantee),
     late: (guarantee) => notes.broke(guarantee),
+    unfinished: (reason) => notes.unfinished(reason),
   };
 }
 

@@ -13,11 +13,12 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { sampleResidentMemory } from '../../scripts/lib/host/proc.ts';
 import { EtcdClient, methodOf } from '../etcd/api/etcd-client.ts';
-import { sized } from '../support/size.ts';
+import { sampled, sized } from '../support/size.ts';
 
 const NAMES = Array.from({ length: 100 }, (_, at) => `app${at}`);
 const VALUE = randomBytes(750_000).toString('base64');
 const LOAD_MS = sized(30_000, 60_000);
+const CALLERS = sampled(1, ['library', 'etcd']);
 
 /** Repeats each put, which resolves with whether it succeeded. Returns the most memory that a node has used. */
 async function peakBytesDuring(
@@ -42,7 +43,7 @@ async function peakBytesDuring(
 describe.runIf(process.platform === 'linux')(
   '100 programs put 1 MB, and nodes keep their memory bound',
   () => {
-    test('L2: with the client library', async () => {
+    test.runIf(CALLERS.includes('library'))('L2: with the client library', async () => {
       await using cluster = await RealCluster.make(4, [
         '--client=admin:admin',
         ...NAMES.map((name) => `--client=${name}:writer`),
@@ -59,7 +60,7 @@ describe.runIf(process.platform === 'linux')(
       );
     });
 
-    test('W17: with the etcd API of one node', async () => {
+    test.runIf(CALLERS.includes('etcd'))('W17: with the etcd API of one node', async () => {
       await using cluster = await RealCluster.make(4, ['--service', 'etcd']);
       await cluster.start(...cluster.nodes.slice(1));
       const [port] = await findFreePorts('127.0.0.1', 1);

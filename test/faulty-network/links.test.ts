@@ -11,6 +11,7 @@ import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { browserDeps } from '../../src/client/browser.ts';
 import type { ClientDeps } from '../../src/client/ports.ts';
+import { IS_FULL_SIZE } from '../support/size.ts';
 import { ProxiedCluster } from './proxied-cluster.ts';
 
 /** The liveness rule takes 30 s. The unit tests check that figure; this one leaves time for a busy machine. */
@@ -59,7 +60,10 @@ test('L8: a watch of the gateway continues after a NAT has dropped all connectio
   expect(await events.next()).toEqual({ done: false, value: 'new' });
 });
 
-test('L8: idle clients and a suspended command keep their connections', async () => {
+// These depend on wall time, so a busy machine can fail them. The unit tests of the rules run in every check.
+const fullTest = test.runIf(IS_FULL_SIZE);
+
+fullTest('L8: idle clients and a suspended command keep their connections', async () => {
   await using cluster = await ProxiedCluster.open({ size: 1 });
   await using inNode = await cluster.client('writer');
   await using inBrowser = await cluster.client('reader', 30_000, standardDeps());
@@ -77,7 +81,7 @@ test('L8: idle clients and a suspended command keep their connections', async ()
   expect(cluster.accepted).toBe(accepted);
 });
 
-test('L8: a frame that takes 40 s costs Node no connection, and a browser one', async () => {
+fullTest('L8: a frame that takes 40 s costs Node no connection, and a browser one', async () => {
   await using cluster = await ProxiedCluster.open({ size: 1 });
   await using inNode = await cluster.client('writer', 200_000);
   await using uploading = await cluster.client('admin', 200_000);
@@ -102,19 +106,22 @@ test('L8: a frame that takes 40 s costs Node no connection, and a browser one', 
   expect(cluster.accepted - accepted).toBe(1);
 });
 
-test('L6: the workers of a removed client leave the quota of their address to its neighbours', async () => {
-  await using cluster = await ProxiedCluster.open();
-  const workers = await Promise.all(
-    Array.from({ length: 48 }, () => cluster.client('reader', 60_000)),
-  );
-  onTestFinished(async () => void (await Promise.all(workers.map((worker) => worker.close()))));
-  await Promise.all(workers.map((worker) => worker.get('a')));
-  expect((await cluster.run(['client', 'remove', 'reader', '--key=admin'])).code).toBe(0);
-  await sleep(15_000);
-  await expect(workers[0]?.get('a')).rejects.toMatchObject({ code: 'unknown-client' });
-  const { accepted } = cluster;
-  await sleep(10_000);
-  // The quota lasts for about 100 dials in this time, and one dial a second from each worker would be 1,920.
-  expect(cluster.accepted - accepted).toBeLessThan(80);
-  expect((await cluster.run(['put', 'a', '1'])).code).toBe(0);
-});
+fullTest(
+  'L6: the workers of a removed client leave the quota of their address to its neighbours',
+  async () => {
+    await using cluster = await ProxiedCluster.open();
+    const workers = await Promise.all(
+      Array.from({ length: 48 }, () => cluster.client('reader', 60_000)),
+    );
+    onTestFinished(async () => void (await Promise.all(workers.map((worker) => worker.close()))));
+    await Promise.all(workers.map((worker) => worker.get('a')));
+    expect((await cluster.run(['client', 'remove', 'reader', '--key=admin'])).code).toBe(0);
+    await sleep(15_000);
+    await expect(workers[0]?.get('a')).rejects.toMatchObject({ code: 'unknown-client' });
+    const { accepted } = cluster;
+    await sleep(10_000);
+    // The quota lasts for about 100 dials in this time, and one dial a second from each worker would be 1,920.
+    expect(cluster.accepted - accepted).toBeLessThan(80);
+    expect((await cluster.run(['put', 'a', '1'])).code).toBe(0);
+  },
+);

@@ -384,7 +384,7 @@ test.for(['getSync', 'iterator'] as const)(
           throw error;
         });
         await Promise.resolve()
-          .then(() => (method === 'getSync' ? context.state.get('a') : all(context)))
+          .then((): unknown => (method === 'getSync' ? context.state.get('a') : all(context)))
           .catch(() => undefined);
       },
     });

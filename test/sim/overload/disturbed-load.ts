@@ -19,6 +19,9 @@ const FRAME_BYTES = 240;
 const IDLE_QUERIES_PER_SECOND = 0.1;
 /** C4: what a writer's search for the leader needs of the link, and of each node. */
 const SEARCH = { bytesPerMs: 50, framesPerMs: 0.01 } as const;
+/** client-library.md promises recovery up to this share. At 40 %, some loads stay slow for minutes after a peak. */
+const PEAK_SHARE_MAX = 0.3;
+const PEAK_FACTOR = 4;
 const RECOVERY_MS = 60_000;
 const MEASURED_MS = 10_000;
 
@@ -44,8 +47,11 @@ export interface DisturbedLoad {
   readonly share: number;
   /** Writers get the reserve for copies and searches that client-library.md asks for, unless this is set. */
   readonly lacksReserve?: true;
-  /** A burst is work for `disturbanceMs` at once. A pause holds the clients' frames back for that time. */
-  readonly disturbance: 'burst' | 'pause';
+  /**
+   * A burst is work for `disturbanceMs` at once. A pause holds the clients' frames back for that time. A peak offers four
+   * times the steady load for that time.
+   */
+  readonly disturbance: 'burst' | 'pause' | 'peak';
   readonly disturbanceMs: number;
 }
 
@@ -60,7 +66,7 @@ export interface PhaseReport {
 export function drawDisturbedLoad(seed: number): DisturbedLoad {
   const random = new Random(seed).fork();
   const kind = (): CallKind => random.pick(['put', 'put', 'local get', 'get', 'scan'] as const);
-  return {
+  const load: DisturbedLoad = {
     clients: random.pick([1, 2, 4, 8, 16, 32]),
     kinds: random.chance(2, 3) ? [kind()] : [kind(), kind(), kind()],
     valueBytes: logUniform(random, 100, 50_000),
@@ -72,6 +78,8 @@ export function drawDisturbedLoad(seed: number): DisturbedLoad {
     disturbance: random.pick(['burst', 'burst', 'pause'] as const),
     disturbanceMs: logUniform(random, 1_000, 10_000),
   };
+  const share = Math.min(load.share, PEAK_SHARE_MAX);
+  return random.chance(1, 3) ? { ...load, disturbance: 'peak', share } : load;
 }
 
 /** C5: a poll goes through the log once the voters were silent for four seconds, and for half of its time. */
@@ -117,6 +125,8 @@ export async function runDisturbed(
   const before = await measure(cluster, call, load, MEASURED_MS);
   const pauseMs = load.disturbance === 'pause' ? disturbanceMs : 0;
   if (pauseMs > 0) cluster.pause(pauseMs);
+  else if (load.disturbance === 'peak')
+    await cluster.offer(call, PEAK_FACTOR * perSecond, disturbanceMs, timeoutMs);
   else
     for (let i = 0; i < (disturbanceMs * perSecond) / (1_000 * load.share); i++)
       void cluster.begin(call, timeoutMs);

@@ -22,6 +22,14 @@ const PUTS: DisturbedLoad = {
   disturbanceMs: 10_000,
 };
 const LOCAL_READS: DisturbedLoad = { ...PUTS, clients: 4, kinds: ['local get'] };
+const PEAK: DisturbedLoad = {
+  ...LOCAL_READS,
+  clients: 32,
+  valueBytes: 10_000,
+  perSecond: 6,
+  share: 0.3,
+  disturbance: 'peak',
+};
 
 async function expectToRecover(load: DisturbedLoad): Promise<void> {
   const report = await runDisturbed(load);
@@ -32,7 +40,7 @@ async function expectToRecover(load: DisturbedLoad): Promise<void> {
   expect(after.medianMs, message).toBeLessThan(2 * before.medianMs);
 }
 
-describe('a minute after a burst or a pause, no call fails, and calls cost as much as before', () => {
+describe('a minute after a burst, a pause or a peak, no call fails, and calls cost as much as before', () => {
   test('drawn loads', { timeout: 3_600_000 }, async () => {
     const loads = fc.noShrink(fc.noBias(fc.nat())).map(drawDisturbedLoad);
     await fc.assert(fc.asyncProperty(loads, expectToRecover), { numRuns: sized(4, 40) });
@@ -41,6 +49,7 @@ describe('a minute after a burst or a pause, no call fails, and calls cost as mu
   test.each<[string, DisturbedLoad]>([
     ['puts', PUTS],
     ['local reads', LOCAL_READS],
+    ['local reads after a peak', PEAK],
     [
       'many clients with one local read each',
       {
@@ -66,6 +75,10 @@ describe('a minute after a burst or a pause, no call fails, and calls cost as mu
 
   test('writers without the reserve do not, as the manual states', async () => {
     await expect(expectToRecover({ ...PUTS, lacksReserve: true })).rejects.toThrow('no recovery');
+  });
+
+  test('at 40 % of the capacity, local reads may not, as the manual states', async () => {
+    await expect(expectToRecover({ ...PEAK, share: 0.4 })).rejects.toThrow('no recovery');
   });
 
   test('the check reports a client that repeats every read on a timer', async () => {
