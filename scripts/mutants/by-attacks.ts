@@ -80,6 +80,12 @@ const DATA: readonly AttackPair[] = [
     isQuick: true,
   },
   {
+    attack: 'equivocate',
+    mutant: named('quorum-f-plus-1'),
+    harm: FORKED,
+    guarantees: ['different entries'],
+  },
+  {
     attack: 'withheld-certificate',
     mutant: named('no-election-restriction'),
     harm: FORKED,
@@ -96,6 +102,20 @@ const DATA: readonly AttackPair[] = [
     harm: FORKED,
     guarantees: ['Certificates cannot be forged'],
     isQuick: true,
+  },
+  {
+    attack: 'forged-certificates',
+    mutant: mutant(
+      'certificates-unchecked',
+      'N5',
+      'a certificate needs the signatures of a quorum',
+      [
+        `if (certificate.headers.length === 0) return failAsInvalid('a quorum certificate has no headers');`,
+        'if (certificate.headers.length > 0) return null;',
+      ],
+    ),
+    harm: either(FORKED, DEPOSED),
+    guarantees: ['Certificates cannot be forged'],
   },
   {
     attack: 'below-base',
@@ -120,6 +140,15 @@ const DATA: readonly AttackPair[] = [
     harm: MISDATED,
     guarantees: ['Timestamps never go back'],
   },
+  {
+    attack: 'past-timestamps',
+    mutant: mutant('timestamps-may-fall', 'N2', 'the time of the log never goes back', [
+      'if (header.timestamp < parent.timestamp) return `entry',
+      'if (header.timestamp < 0) return `entry',
+    ]),
+    harm: MISDATED,
+    guarantees: ['Timestamps never go back'],
+  },
 ];
 
 const CLIENTS: readonly AttackPair[] = [
@@ -129,6 +158,30 @@ const CLIENTS: readonly AttackPair[] = [
     harm: FORGED,
     guarantees: ['forge or alter a request'],
     isQuick: true,
+  },
+  {
+    attack: 'alter-requests',
+    mutant: mutant('commands-unchecked', 'C1', "a request's signature covers its commands", [
+      'if (context.digest(encodedCommandsOf(statement, encoded)) !== statement.commandsDigest)',
+      'if (false)',
+    ]),
+    harm: /an acknowledged write is not in its log entry|a record's value differs/u,
+    guarantees: ['forge or alter a request'],
+  },
+  {
+    attack: 'forged-base',
+    mutant: named('index-0-unchecked'),
+    harm: FORGED,
+    guarantees: ['forge or alter a request'],
+  },
+  {
+    attack: 'trespass',
+    mutant: mutant('roles-ignored', 'P2', 'a client writes only below its prefixes', [
+      "if (role === 'writer' || role === 'admin' || (role === 'reader' && access === 'read'))",
+      "if (role !== 'reader' || access === 'read')",
+    ]),
+    harm: /a record that no client wrote|a record's value differs/u,
+    guarantees: ['within its role'],
   },
   {
     attack: 'hoard',
@@ -162,6 +215,18 @@ const CLIENTS: readonly AttackPair[] = [
     mutant: named('one-reply-believed'),
     harm: FALSE_ANSWER,
     guarantees: ['never accepts a false answer', 'linearizable'],
+  },
+  {
+    attack: 'false-acknowledgement',
+    mutant: named('one-reply-believed'),
+    harm: LOST,
+    guarantees: ['never lost', 'never accepts a false answer'],
+  },
+  {
+    attack: 'swapped-answers',
+    mutant: named('answer-to-any-query'),
+    harm: /returned the value of/u,
+    guarantees: ['never accepts a false answer'],
   },
   {
     attack: 'dump',
