@@ -60,53 +60,57 @@ test('L8: a watch of the gateway continues after a NAT has dropped all connectio
   expect(await events.next()).toEqual({ done: false, value: 'new' });
 });
 
-// These depend on wall time, so a busy machine can fail them. The unit tests of the rules run in every check.
-const fullTest = test.runIf(IS_FULL_SIZE);
+// The next three tests depend on wall time, so a busy machine can fail them. The unit tests of the rules run in every check.
+test.runIf(IS_FULL_SIZE)(
+  'L8: idle clients and a suspended command keep their connections',
+  async () => {
+    await using cluster = await ProxiedCluster.open({ size: 1 });
+    await using inNode = await cluster.client('writer');
+    await using inBrowser = await cluster.client('reader', 30_000, standardDeps());
+    await inNode.put('flag', 'old');
+    await inBrowser.get('flag');
+    const command = follow(cluster, 'watch', 'flag', '--timeout=60s');
+    await expect.poll(() => command.out, WITHIN).toContain('old');
+    const { accepted } = cluster;
+    command.child.kill('SIGSTOP');
+    await sleep(30_000);
+    command.child.kill('SIGCONT');
+    await sleep(3_000);
+    await inNode.put('flag', 'new');
+    await expect.poll(() => command.out, WITHIN).toContain('new');
+    expect(cluster.accepted).toBe(accepted);
+  },
+);
 
-fullTest('L8: idle clients and a suspended command keep their connections', async () => {
-  await using cluster = await ProxiedCluster.open({ size: 1 });
-  await using inNode = await cluster.client('writer');
-  await using inBrowser = await cluster.client('reader', 30_000, standardDeps());
-  await inNode.put('flag', 'old');
-  await inBrowser.get('flag');
-  const command = follow(cluster, 'watch', 'flag', '--timeout=60s');
-  await expect.poll(() => command.out, WITHIN).toContain('old');
-  const { accepted } = cluster;
-  command.child.kill('SIGSTOP');
-  await sleep(30_000);
-  command.child.kill('SIGCONT');
-  await sleep(3_000);
-  await inNode.put('flag', 'new');
-  await expect.poll(() => command.out, WITHIN).toContain('new');
-  expect(cluster.accepted).toBe(accepted);
-});
+test.runIf(IS_FULL_SIZE)(
+  'L8: a frame that takes 40 s costs Node no connection, and a browser one',
+  async () => {
+    await using cluster = await ProxiedCluster.open({ size: 1 });
+    await using inNode = await cluster.client('writer', 200_000);
+    await using uploading = await cluster.client('admin', 200_000);
+    // A writer's first get opens its session. A reader would open it on the slow link, where the answers to those
+    // queries can fill the 10 s in which the large frame must begin.
+    await using inBrowser = await cluster.client('writer', 200_000, standardDeps());
+    const value = 'x'.repeat(40_000);
+    await uploading.put('large', value);
+    for (const client of [inNode, inBrowser]) await client.get('small');
+    const { accepted } = cluster;
+    cluster.proxy('node1').bytesPerSecond = 1_000;
+    const [first, second] = await Promise.all([
+      inNode.get('large'),
+      // Replies to the repeated request follow the first one. An idle browser would drop its link during those.
+      inBrowser.get('large').then(async (answer) => {
+        await inBrowser.close();
+        return answer;
+      }),
+      uploading.put('other', value),
+    ]);
+    expect([first.text(), second.text()]).toEqual([value, value]);
+    expect(cluster.accepted - accepted).toBe(1);
+  },
+);
 
-fullTest('L8: a frame that takes 40 s costs Node no connection, and a browser one', async () => {
-  await using cluster = await ProxiedCluster.open({ size: 1 });
-  await using inNode = await cluster.client('writer', 200_000);
-  await using uploading = await cluster.client('admin', 200_000);
-  // A writer's first get opens its session. A reader would open it on the slow link, where the answers to those
-  // queries can fill the 10 s in which the large frame must begin.
-  await using inBrowser = await cluster.client('writer', 200_000, standardDeps());
-  const value = 'x'.repeat(40_000);
-  await uploading.put('large', value);
-  for (const client of [inNode, inBrowser]) await client.get('small');
-  const { accepted } = cluster;
-  cluster.proxy('node1').bytesPerSecond = 1_000;
-  const [first, second] = await Promise.all([
-    inNode.get('large'),
-    // Replies to the repeated request follow the first one. An idle browser would drop its link during those.
-    inBrowser.get('large').then(async (answer) => {
-      await inBrowser.close();
-      return answer;
-    }),
-    uploading.put('other', value),
-  ]);
-  expect([first.text(), second.text()]).toEqual([value, value]);
-  expect(cluster.accepted - accepted).toBe(1);
-});
-
-fullTest(
+test.runIf(IS_FULL_SIZE)(
   'L6: the workers of a removed client leave the quota of their address to its neighbours',
   async () => {
     await using cluster = await ProxiedCluster.open();

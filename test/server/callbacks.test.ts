@@ -31,7 +31,7 @@ const machine: Machine = {
   },
 };
 
-test.for([fail, async () => Promise.reject(new Error('broken'))])(
+test.for<() => unknown>([fail, async () => Promise.reject(new Error('broken'))])(
   'a log function that throws only loses its line (%#)',
   async (log) => {
     await using cluster = await startTestCluster({ nodes: 1, machine }, { log });
