@@ -12,12 +12,18 @@ function skipsAnswers(condition: string): SourceEdit {
   ];
 }
 
+/** M6 drops the committed entries of an answer before any check, which is a second defence against the same answers. */
+const KEEPS_COMMITTED_ENTRIES: SourceEdit = [
+  'if (first === undefined || entries.length === body.entries.length) return message;',
+  'if (first === undefined || entries.length === body.entries.length || !isNew(first.header)) return message;',
+];
+
 export const MESSAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'index-0-unchecked',
     rule: 'M1',
     why: 'a core uses the vote bundle of an entry, even if it cannot store the entry',
-    edits: [skipsAnswers('end.header.index === 0')],
+    edits: [skipsAnswers('end.header.index === 0'), KEEPS_COMMITTED_ENTRIES],
     test,
     title: 'in any setting',
   },
@@ -25,7 +31,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = [
     name: 'epoch-start-proves-ancestors',
     rule: 'B3',
     why: "after a restore, the start of the epoch follows another cluster's entries",
-    edits: [skipsAnswers('end.hash === keyring.epochStart.position.hash')],
+    edits: [skipsAnswers('end.hash === keyring.epochStart.position.hash'), KEEPS_COMMITTED_ENTRIES],
     test,
     title: 'in a restored cluster',
   },
