@@ -185,6 +185,8 @@ const CLIENTS: readonly AttackPair[] = [
   },
   {
     attack: 'hoard',
+    // On a slow machine, the shortest round ends before the prefix is full.
+    flags: ['--seconds', '20'],
     mutant: mutant('space-unlimited', 'Q2', 'a client cannot fill the disks', [
       "if (isOver) return 'no-space';",
       '',
