@@ -279,12 +279,6 @@ export const SCENARIO_MUTANTS: readonly Mutant[] = [
     ],
   },
   {
-    name: 'refuser-not-asked-first',
-    rule: 'E3',
-    why: "a candidate fetches the log of an honest voter's refusal while the term lasts",
-    edits: [['!starts.has(keyOf(target, peer))', 'starts.size === 0']],
-  },
-  {
     name: 'unasked-answers-count',
     rule: 'E3, N2',
     why: 'a flood of unrequested answers does not delay the next fetch forever',

@@ -19,6 +19,14 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     title: 'in place of a lost entry; it has missed a term: true',
   },
   {
+    name: 'refuser-not-asked-first',
+    rule: 'E3',
+    why: "a candidate fetches the log of an honest voter's refusal while the term lasts",
+    edits: [['!starts.has(keyOf(target, peer))', 'starts.size === 0']],
+    test: 'test/consensus/tangaroa/election.test.ts',
+    title: 'asks each refusing voter for its own log',
+  },
+  {
     name: 'present-key-owns-log',
     rule: 'G4',
     why: 'a node that restarts during the rotation of its key can open its log later',

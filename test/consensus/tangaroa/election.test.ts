@@ -155,6 +155,16 @@ test('E3: a candidate acts on one refusal of each voter, and fetches the log of 
   expect(asked).toEqual([positionOf(p.genesis), positionOf(entries[0]!)]);
 });
 
+test('E3, F2: a candidate asks each refusing voter for its own log before it asks other peers', () => {
+  const p = new ScriptedPeers(2, 7);
+  p.enters(2);
+  const entries = p.chain(1, 2);
+  p.refuses(1, 2, p.certificate('prepare', [p.batch(entries[0]!)]));
+  p.refuses(5, 2, p.certificate('prepare', entries.slice(-1)));
+  p.serving(400, () => null);
+  expect(p.sentTo('fetch-entries').slice(0, 2)).toEqual(['n1', 'n5']);
+});
+
 test('E4: the first entry of a term is of kind `term`, contains the vote bundle, and directly follows the base', () => {
   const p = new ScriptedPeers(2);
   p.enters(2);
