@@ -294,6 +294,8 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
         'const usable = body.entries.filter(({ header }) => header.index <= highestIndex(proofs));',
         'const usable = body.entries.filter(({ header }) => header.index > 0);',
       ],
+      // M6 drops the same entries before it verifies the answer.
+      ['const last = Math.min(proven, secondEnd - 1);', 'const last = secondEnd - 1;'],
     ],
     seeds: 5,
     fixed: { ...ONE_TRAITOR, attacks: ['poisoned-fetch'], stormMs: 4000 },
