@@ -1,7 +1,7 @@
 /** Sends and receives the frames and announcements of one link to a peer, as the link's version demands (L5, M7). */
 import { limits } from '../base/limits.ts';
 import type { PeerFeature } from '../replica/ports.ts';
-import { WORK_COST_US } from '../replica/work.ts';
+import { frameReadUs, WORK_COST_US } from '../replica/work.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
@@ -60,8 +60,7 @@ export class PeerTraffic {
     const { frame, announced, malformed, charge } = this.#handlers;
     if (this.#link === null) return frame(bytes);
     const opened = this.#link.open(bytes);
-    if (opened.type !== 'accepted')
-      charge(WORK_COST_US.frame + bytes.length * WORK_COST_US.byteRead);
+    if (opened.type !== 'accepted') charge(frameReadUs(bytes.length));
     if (opened.type === 'replayed') return;
     if (isLinkFrame(bytes)) charge(WORK_COST_US.signature);
     if (opened.type === 'invalid') return malformed(opened.reason);
