@@ -59,7 +59,7 @@ export interface RecoveryChain extends VerifiedLogPrefix {
   readonly configuration: Configuration;
   /** The last entry that a quorum is known to have committed. */
   readonly certified: LogIndex;
-  /** The last entry that a quorum has signed. Whoever holds the log can have chosen and dated all later ones. */
+  /** The last entry that a quorum has signed. The holder of the log can have chosen and dated all later ones. */
   readonly signed: EntryHeader;
   /** The best chain of each other node. */
   readonly others: readonly VerifiedLogPrefix[];
