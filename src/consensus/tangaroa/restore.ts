@@ -10,7 +10,7 @@ import { acceptCertifiedPosition } from './accept.ts';
 import { EntryTree } from './entry-tree.ts';
 import { createResponseHistory } from './rollback.ts';
 import { EpochState, TermState, type TangaroaState } from './state.ts';
-import { applyTermProof } from './term.ts';
+import { applyTermProof, isCommittedEntryOfThisTerm } from './term.ts';
 
 export function createTangaroaState(
   options: TangaroaOptions,
@@ -58,9 +58,8 @@ export function createTangaroaState(
   if (recovered.accepted?.term === s.term) restoreAcceptance(s, recovered.accepted);
   // A committed entry of this term counts as accepted (N2), even if its certificate was lost and only the state machine
   // shows that it committed.
-  const { committed } = s.chain;
-  if (s.chain.headerAt(committed.index)?.header.term === s.term) {
-    acceptCertifiedPosition(s, committed);
+  if (isCommittedEntryOfThisTerm(s)) {
+    acceptCertifiedPosition(s, s.chain.committed);
     s.leader.proven = true;
   }
   // E5: restores the proof of the leader's election from the term's first entry, because the term record may lack it.

@@ -132,11 +132,20 @@ function learnLeader(s: TangaroaState, bundle: VoteBundle): void {
     if (base.index > s.leader.base.index) s.leader.base = base;
     return;
   }
-  s.leader.proven = true;
+  markLeaderProven(s);
   s.leader.base = base;
-  s.leader.provenAtMs = s.now.monotonicMs;
-  s.leader.freshAtMs = s.now.monotonicMs;
   s.proof = { type: 'bundle', bundle };
+}
+
+function markLeaderProven({ leader, now }: TangaroaState): void {
+  leader.proven = true;
+  leader.provenAtMs = now.monotonicMs;
+  leader.freshAtMs = now.monotonicMs;
+}
+
+/** E5: such an entry proves the leader's election. A snapshot may have replaced the entry with the vote bundle. */
+export function isCommittedEntryOfThisTerm({ chain, term }: TangaroaState): boolean {
+  return chain.headerAt(chain.committed.index)?.header.term === term;
 }
 
 /**
@@ -154,6 +163,7 @@ function enterTerm(s: TangaroaState, term: Term, proof: TermProof): void {
   s.lock = s.best;
   Object.assign(s, new TermState(s));
   s.chain.follow(s.chain.committed);
+  if (isCommittedEntryOfThisTerm(s)) markLeaderProven(s);
   persistNewTerm(s);
   // S4: a former leader forgets the requests that other voters forwarded to it.
   if (s.role.type === 'follower') {

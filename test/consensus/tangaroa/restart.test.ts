@@ -91,3 +91,18 @@ test('E5, S1: a voter that has entered its term by a vote bundle still knows its
   }
   expect([p.status.leader, p.requestedTerms]).toEqual(['n2', []]);
 });
+
+test('E5, K6: a voter that enters the term of its snapshot by a commit certificate follows the leader', () => {
+  const p = new ScriptedPeers(4);
+  const entries = p.chain(2, 3);
+  const commit = p.certificate('commit', entries.slice(-1));
+  p.appends(entries, { commit });
+  p.crash(4);
+  // The snapshot has replaced the term's first entry, which had the vote bundle.
+  Object.assign(p.self.disk, { term: null, accepted: null, prepared: null, commit: null });
+  p.restart(4);
+  expect(p.status.term).toBe(1);
+  const next = p.batch(entries.at(-1));
+  p.appends([next], { commit });
+  expect(p.status).toMatchObject({ term: 2, leader: 'n2', accepted: positionOf(next) });
+});
