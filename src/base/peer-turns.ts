@@ -22,7 +22,7 @@ export class PeerTurns<Peer> {
   #turns = 0;
   /** When the request in flight was sent; null if none is. */
   #askedAtMs: number | null = null;
-  /** Turns that have failed since the last useful answer. */
+  /** F1: turns that have failed since the last useful answer that came in time, as in Karn's algorithm. */
   #failures = 0;
   /** The last peer that gave a useful answer in time, unless it has failed since. */
   #lastUseful: Peer | null = null;
@@ -92,9 +92,9 @@ export class PeerTurns<Peer> {
     const requests = this.#of(peer);
     requests.timer.onAnswer(from, nowMs);
     if (requests.pending?.from === from) requests.pending = null;
-    if (isUseful) this.#failures = 0;
     if (peer !== this.awaited) return;
     if (!isUseful) return this.fail();
+    this.#failures = 0;
     this.#askedAtMs = null;
     this.#lastUseful = peer;
   }

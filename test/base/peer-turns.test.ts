@@ -98,3 +98,16 @@ test.for([
     expect(turns.isOverdue(['a', 'b', 'c'], 4_000)).toBe(isOverdue);
   },
 );
+
+test('F1: a late answer does not shorten the timeout, because the copies that it caused still fill the link', () => {
+  const peers = ['a', 'b', 'c', 'd'];
+  const turns = new PeerTurns<string>({ minMs: 200, maxMs: 1_600 });
+  turns.onRequest('a', 1, 0);
+  turns.fail();
+  turns.onRequest('b', 1, 200);
+  turns.onAnswer('a', 1, true, 300);
+  expect(turns.isOverdue(peers, 599)).toBe(false);
+  turns.onAnswer('b', 1, true, 599);
+  turns.onRequest('b', 2, 600);
+  expect(turns.isOverdue(peers, 800)).toBe(true);
+});

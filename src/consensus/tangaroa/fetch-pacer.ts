@@ -16,13 +16,14 @@ const STREAM_TIMEOUT_MS = 3_000;
 const ANSWER_BYTES_MIN = 32_768;
 
 export class FetchPacer {
-  readonly #askedAtMs = new Map<NodeId, number>();
+  /** The last request to each peer: the first index that it asks for, and its time. */
+  readonly #asked = new Map<NodeId, { readonly from: number; readonly atMs: number }>();
   readonly #answerMs = new Map<NodeId, number>();
   #pausedUntilMs = -Infinity;
   #streamsUntilMs = -Infinity;
 
   get sizes(): Readonly<Record<'peers', number>> {
-    return { peers: Math.max(this.#askedAtMs.size, this.#answerMs.size) };
+    return { peers: Math.max(this.#asked.size, this.#answerMs.size) };
   }
 
   /** F6: either the leader must be honest, so that it withholds nothing, or one of the timed peers. */
@@ -40,16 +41,20 @@ export class FetchPacer {
     this.#streamsUntilMs = -Infinity;
   }
 
-  onRequest(peer: NodeId, nowMs: number): void {
-    this.#askedAtMs.set(peer, nowMs);
+  onRequest(peer: NodeId, from: number, nowMs: number): void {
+    this.#asked.set(peer, { from, atMs: nowMs });
   }
 
-  /** The fastest peer sets the pause, so that no faulty one can lengthen it. */
-  onAnswer(peer: NodeId, bytes: number, nowMs: number): void {
-    const askedAtMs = this.#askedAtMs.get(peer);
-    this.#askedAtMs.delete(peer);
-    if (askedAtMs === undefined || bytes < ANSWER_BYTES_MIN) return;
-    this.#answerMs.set(peer, nowMs - askedAtMs);
+  /**
+   * The fastest peer sets the pause, so that no faulty one can lengthen it. An answer to an earlier request is not timed,
+   * because it would seem fast, and end all pauses.
+   */
+  onAnswer(peer: NodeId, from: number, bytes: number, nowMs: number): void {
+    const asked = this.#asked.get(peer);
+    if (asked?.from !== from) return;
+    this.#asked.delete(peer);
+    if (bytes < ANSWER_BYTES_MIN) return;
+    this.#answerMs.set(peer, nowMs - asked.atMs);
     const pauseMs = PAUSE_FACTOR * minOf([...this.#answerMs.values()]);
     this.#pausedUntilMs = nowMs + Math.min(pauseMs, PAUSE_MS_MAX);
   }

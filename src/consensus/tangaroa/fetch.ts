@@ -153,7 +153,7 @@ export function fetchMissingEntries(s: TangaroaState): void {
   f.asked.set(peer, keyOf(target, peer));
   const body = { from: firstMissing(s, target, nextStart(s, peer)), head: target.head };
   f.turns.onRequest(peer, body.from, nowMs);
-  f.pacer.onRequest(peer, nowMs);
+  f.pacer.onRequest(peer, body.from, nowMs);
   emitSendEffect(s, peer, s.deps.signBody({ kind: 'fetch-entries', body }));
 }
 
@@ -321,7 +321,7 @@ export function onFetchedEntries(
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
-  f.pacer.onAnswer(from, untrimmed.bytes, s.now.monotonicMs);
+  f.pacer.onAnswer(from, untrimmed.from, untrimmed.bytes, s.now.monotonicMs);
   const isAnswer = f.turns?.awaited === from;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);

@@ -11,8 +11,8 @@ const LARGE = 1_000_000;
 function pacerAfter(answerMs: number, bytes = LARGE): FetchPacer {
   const pacer = new FetchPacer();
   for (const peer of VOTERS.slice(0, 2)) {
-    pacer.onRequest(peer, 1_000 - answerMs);
-    pacer.onAnswer(peer, bytes, 1_000);
+    pacer.onRequest(peer, 1, 1_000 - answerMs);
+    pacer.onAnswer(peer, 1, bytes, 1_000);
   }
   pacer.onStreamed(1_000);
   return pacer;
@@ -33,11 +33,18 @@ test("F7: a pause ends when the leader's entries stop, or have a gap", () => {
   expect(pacer.isPaused(1_000, idOf(1), VOTERS)).toBe(false);
 });
 
+test('F7: an answer to an earlier request does not end the pause', () => {
+  const pacer = pacerAfter(400);
+  pacer.onRequest(idOf(1), 50, 1_000);
+  pacer.onAnswer(idOf(1), 1, LARGE, 1_001);
+  expect(pacer.isPaused(1_799, idOf(1), VOTERS)).toBe(true);
+});
+
 test('F6: neither slow nor unrequested answers of one peer lengthen the pause', () => {
   const pacer = pacerAfter(10);
-  pacer.onRequest(idOf(3), 1_000);
-  pacer.onAnswer(idOf(3), LARGE, 2_000);
-  pacer.onAnswer(idOf(3), LARGE, 2_019);
+  pacer.onRequest(idOf(3), 1, 1_000);
+  pacer.onAnswer(idOf(3), 1, LARGE, 2_000);
+  pacer.onAnswer(idOf(3), 1, LARGE, 2_019);
   expect(pacer.isPaused(2_020, idOf(1), VOTERS)).toBe(false);
 });
 
