@@ -15,7 +15,7 @@ function skipsAnswers(condition: string): SourceEdit {
 /** M6 drops the committed entries of an answer before any check, which is a second defence against the same answers. */
 const KEEPS_COMMITTED_ENTRIES: SourceEdit = [
   'if (first === undefined || entries.length === body.entries.length) return message;',
-  'if (first === undefined || entries.length === body.entries.length || !isNew(first.header)) return message;',
+  'if (first === undefined || entries.length === body.entries.length || first.header.index <= committed.index) return message;',
 ];
 
 export const MESSAGE_MUTANTS: readonly Mutant[] = [

@@ -299,8 +299,11 @@ export function trimFetchAnswer(
   const proven = highestIndex(proofsOf(s, body));
   const secondEnd = body.entries.filter(endsEpoch)[1]?.header.index ?? Infinity;
   const last = Math.min(proven, secondEnd - 1);
-  const isNew = ({ index }: EntryHeader): boolean => index > s.chain.committed.index;
-  const entries = body.entries.filter(({ header }) => isNew(header) && header.index <= last);
+  const { committed } = s.chain;
+  // V1: another entry at the commit index may convict the leader.
+  const isNew = ({ header: { index }, hash }: Entry): boolean =>
+    index >= committed.index && hash !== committed.hash;
+  const entries = body.entries.filter((entry) => isNew(entry) && entry.header.index <= last);
   if (first === undefined || entries.length === body.entries.length) return message;
   const above = body.entries.map(({ header }) => header).filter(({ index }) => index > last);
   // Without entries, one header remains, which shows the answer's epoch (M5).

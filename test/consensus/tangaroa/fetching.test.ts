@@ -247,3 +247,20 @@ test('M6: a node verifies only the entries of an answer that it can use', () => 
   // Only the leader of the node's term proves a position.
   expect(kept({ leader: p.append(3, 3, entries).signed })).toEqual([]);
 });
+
+test("M6, V1: an answer still convicts a leader whose other chain forks at the node's commit index", () => {
+  const p = new ScriptedPeers(2);
+  const opening = p.termEntry(1);
+  const committed = p.batch(opening);
+  const rival = p.above([p.batch(opening)], 4);
+  p.appends([opening, committed]);
+  p.heartbeats(rival.at(-1)!);
+  p.tick();
+  const peer = p.sentTo('fetch-entries').at(-1) as NodeId;
+  p.shows(3, p.certificate('commit', [committed]));
+  expect(p.status.evidence).toEqual([]);
+  const leader = p.append(1, 1, rival.slice(-1)).signed;
+  const body = { entries: rival, headers: [], leader, commit: null };
+  p.tell(peer, p.body(peer, { kind: 'entries', body }));
+  expect(p.status.evidence).toHaveLength(1);
+});
