@@ -15,7 +15,7 @@ import type {
 } from '../model/message.ts';
 import type { Position } from '../model/position.ts';
 import { provesLeaderProgress, isResponseTooFarAhead } from './append.ts';
-import { isRelevantFetchAnswer } from './fetch.ts';
+import { isRelevantFetchAnswer } from './fetch-answers.ts';
 import { hasEnoughEvidence, isUsefulEvidence, revealsEquivocation } from './evidence.ts';
 import { isWithinPeerRateLimit } from './peer-rate-limit.ts';
 import { isOwnResponseMissingFromHistory, isUsefulForRollbackCheck } from './rollback.ts';
