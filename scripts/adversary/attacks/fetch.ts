@@ -5,7 +5,11 @@ import {
   certifiedPosition,
   type CommitCertificate,
 } from '../../../src/consensus/model/certificate.ts';
-import type { Entry, HashedHeader } from '../../../src/consensus/model/entry.ts';
+import {
+  payloadBytesOf,
+  type Entry,
+  type HashedHeader,
+} from '../../../src/consensus/model/entry.ts';
 import type { EntryHeader } from '../../../src/consensus/model/header.ts';
 import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { FetchedEntriesBody, FetchEntriesBody } from '../../../src/consensus/model/message.ts';
@@ -64,12 +68,15 @@ function honestAnswer(me: Traitor, { from, head }: FetchEntriesBody, count: numb
   const chain = me.coordinator.overheard.chainTo(head.hash, from);
   if (chain === null || chain.length > limits.fetchHeadersMax) return null;
   const entries: Entry[] = [];
+  let bytes = 0;
   for (const { hash } of chain.slice(0, count)) {
     const entry = me.coordinator.overheard.entries.get(hash);
     if (entry === undefined) return null;
+    bytes += payloadBytesOf([entry]);
+    if (entries.length > 0 && bytes > limits.fetchBytesMax) break;
     entries.push(entry);
   }
-  return { entries, headers: chain.slice(count).map(({ header }) => header) };
+  return { entries, headers: chain.slice(entries.length).map(({ header }) => header) };
 }
 
 function headersFrom(me: Traitor, parent: Entry): readonly EntryHeader[] {
