@@ -83,6 +83,8 @@ function withLongChain(plan: SimPlan): SimPlan {
   return {
     ...plan,
     traitors: plan.traitors.map((_, node) => ({ node, ...quiet })),
+    // Voters replace a first leader whose clock is far ahead.
+    skewMs: Math.min(plan.skewMs, 2_000),
     programs: 0,
     faultyClients: 0,
     changes: reconfigurationPlanWith(),
