@@ -2,6 +2,7 @@
  * Catch-up seeds (F7, F8, K4). Writes use a steady share of one node's link, and never stop. The node misses some of them,
  * and must catch up with the rest of its link, without causing an election.
  */
+import { limits } from '../../../../src/base/limits.ts';
 import type { ClientId } from '../../../../src/consensus/model/ids.ts';
 import { addNodeAsStandby, replaceVoters } from '../changes/next-node-change.ts';
 import { CalmChecker } from '../checkers/calm.ts';
@@ -29,8 +30,7 @@ export interface CatchUpOutcome {
 }
 
 export async function runCatchUp(world: SimCluster, plan: SimCatchUpPlan): Promise<CatchUpOutcome> {
-  const isNew = plan.absence === 'new learner' || plan.absence === 'new standby';
-  const node = world.nodes[world.plan.nodes - (isNew ? 0 : 1)] as SimNode;
+  const node = world.nodes[world.plan.nodes - (isNewNode(plan) ? 0 : 1)] as SimNode;
   const link = new NarrowLink(world, node.id, plan);
   world.network.shaper = link;
   if (world.clients.administrator) world.clients.administrator.isPatient = true;
@@ -42,11 +42,15 @@ export async function runCatchUp(world: SimCluster, plan: SimCatchUpPlan): Promi
   await stayAway(world, node, plan);
   const sinceMs = world.scheduler.nowMs;
   await causeIncident(world, node, plan);
-  const boundMs = catchUpBoundMs(plan);
+  const boundMs = catchUpBoundMs(plan, world.plan.nodes);
   const healedMs = (await awaitCatchUp(world, node, sinceMs + boundMs)) - sinceMs;
   const { answered } = load;
   const amplification = link.carriedBytes / (answered * plan.valueBytes);
   return { answered, healedMs, boundMs, amplification };
+}
+
+function isNewNode({ absence }: SimCatchUpPlan): boolean {
+  return absence === 'new learner' || absence === 'new standby';
 }
 
 function runFor(world: SimCluster, ms: number): Promise<void> {
@@ -124,9 +128,11 @@ async function causeIncident(
   forbidElections(world);
 }
 
-function catchUpBoundMs(plan: SimCatchUpPlan): number {
+function catchUpBoundMs(plan: SimCatchUpPlan, voters: number): number {
   const written = writtenBytesPerMs(plan);
-  const missedBytes = written * (SETTLE_MS + plan.absenceMs) + plan.stateBytes;
+  // F7: a new node passes the change that added it, and must then time its peers again.
+  const copiedBytes = isNewNode(plan) ? (voters - 1) * limits.fetchBytesMax : 0;
+  const missedBytes = written * (SETTLE_MS + plan.absenceMs) + plan.stateBytes + copiedBytes;
   return Math.ceil(TIMEOUTS_MS + (SLOWDOWN_MAX * missedBytes) / (plan.linkBytesPerMs - written));
 }
 
