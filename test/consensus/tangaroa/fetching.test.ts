@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
-import type { Hash, LogIndex } from '../../../src/consensus/model/ids.ts';
+import type { Hash, LogIndex, NodeId } from '../../../src/consensus/model/ids.ts';
 import type { FetchedEntriesBody } from '../../../src/consensus/model/message.ts';
 import { idOf, makeRequest } from '../../../scripts/lib/cores/cluster.ts';
 import { ScriptedPeers } from './scripted-peers.ts';

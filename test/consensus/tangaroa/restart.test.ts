@@ -102,7 +102,7 @@ test('E5, K6: a voter that enters the term of its snapshot by a commit certifica
   Object.assign(p.self.disk, { term: null, accepted: null, prepared: null, commit: null });
   p.restart(4);
   expect(p.status.term).toBe(1);
-  const next = p.batch(entries.at(-1));
+  const next = p.batch(entries.at(-1)!);
   p.appends([next], { commit });
   expect(p.status).toMatchObject({ term: 2, leader: 'n2', accepted: positionOf(next) });
 });
