@@ -130,8 +130,9 @@ async function causeIncident(
 
 function catchUpBoundMs(plan: SimCatchUpPlan, voters: number): number {
   const written = writtenBytesPerMs(plan);
-  // F7: a new node passes the change that added it, and must then time its peers again.
-  const copiedBytes = isNewNode(plan) ? (voters - 1) * limits.fetchBytesMax : 0;
+  // F7: a new node that also installs a snapshot times its peers three times, and fetches copies meanwhile.
+  const fetchesCopies = isNewNode(plan) && plan.backupEveryMs !== null;
+  const copiedBytes = fetchesCopies ? (voters - 1) * limits.fetchBytesMax : 0;
   const missedBytes = written * (SETTLE_MS + plan.absenceMs) + plan.stateBytes + copiedBytes;
   return Math.ceil(TIMEOUTS_MS + (SLOWDOWN_MAX * missedBytes) / (plan.linkBytesPerMs - written));
 }
