@@ -22,7 +22,7 @@ export class PeerTurns<Peer> {
   #turns = 0;
   /** When the request in flight was sent; null if none is. */
   #askedAtMs: number | null = null;
-  /** F1: turns that have failed since the last useful answer that came in time, as in Karn's algorithm. */
+  /** F1: turns that have failed since the awaited peer last gave a useful answer. Late answers of others do not reset it. */
   #failures = 0;
   /** The last peer that gave a useful answer in time, unless it has failed since. */
   #lastUseful: Peer | null = null;

@@ -143,7 +143,7 @@ function markLeaderProven({ leader, now }: TangaroaState): void {
   leader.freshAtMs = now.monotonicMs;
 }
 
-/** E5: such an entry proves the leader's election. A snapshot may have replaced the entry with the vote bundle. */
+/** E5: a committed entry of this term proves the leader's election, even if a snapshot has replaced the vote bundle. */
 export function isCommittedEntryOfThisTerm({ chain, term }: TangaroaState): boolean {
   return chain.headerAt(chain.committed.index)?.header.term === term;
 }
