@@ -70,3 +70,26 @@ test('the bound on catching up gives a node time for the parts that it has store
     vi.spyOn(directory.parts, 'fileCount', 'get').mockReturnValue(2_000);
   expect(check()).toBe(false);
 });
+
+test('F7: if writes outrun every download, the bound on catching up pauses the load, and begins once more', async () => {
+  const { world, put, run } = await start({ healedDelayMsMax: 20 });
+  const voters = world.nodes.slice(0, 3).map(({ directory }) => directory.parts);
+  world.nodes[3]!.crash(world.random);
+  await put('missed');
+  const pauseLoad = vi.fn();
+  const check = catchUpCheck(world, pauseLoad);
+  await put('later');
+  expect(check()).toBe(false);
+  await run(12_000);
+  // Three voters can send about 3,600 parts in this time.
+  for (const parts of voters) parts.createdCount += 3_000;
+  expect(check).toThrow('n4 has not caught up');
+  expect(pauseLoad).not.toHaveBeenCalled();
+
+  for (const parts of voters) parts.createdCount += 1_000;
+  expect(check()).toBe(false);
+  for (const parts of voters) parts.createdCount += 100_000;
+  await run(12_000);
+  expect(check).toThrow('n4 has not caught up');
+  expect(pauseLoad).toHaveBeenCalledOnce();
+});

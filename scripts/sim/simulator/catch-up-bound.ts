@@ -23,13 +23,18 @@ const DOWNLOADS_MAX = 3;
 /**
  * Call this when the faults end. The returned check throws if an honest member takes too long to apply what was committed
  * by then. It returns whether none is behind any more.
+ *
+ * F7 promises nothing while writes outrun every download, as they can with the simulator's tiny snapshots. Then the check
+ * calls `pauseLoad`, and the bound begins once more.
  */
-export function catchUpCheck(world: SimCluster): () => boolean {
+export function catchUpCheck(world: SimCluster, pauseLoad?: () => void): () => boolean {
   const { history, checkers, scheduler } = world;
   const goal = checkers.agreement.highest;
   const baseMs = catchUpBoundMs(world, goal);
   const behind = new Set(history.configuration.members.map(({ id }) => id));
   const downloadMsOf = downloadAllowance(world, behind);
+  const isOutrun = outrunCheck(world, behind);
+  let pause = pauseLoad;
   let sinceMs = Infinity;
   return () => {
     if (world.hasTooManyTraitors) return true;
@@ -41,6 +46,12 @@ export function catchUpCheck(world: SimCluster): () => boolean {
       if (!behind.has(id)) continue;
       const boundMs = baseMs + downloadMsOf(node);
       if (scheduler.nowMs - sinceMs <= boundMs) continue;
+      if (pause !== undefined && isOutrun()) {
+        pause();
+        pause = undefined;
+        sinceMs = scheduler.nowMs;
+        continue;
+      }
       const text = `${id} has not caught up ${boundMs} ms after the healed cluster committed again: it has applied ${status.applied} of ${goal} entries`;
       throw new InvariantViolation('liveness', text);
     }
@@ -52,10 +63,14 @@ export function catchUpCheck(world: SimCluster): () => boolean {
  * Runs with the clients' load until `check` finds no member behind. Each must then also apply what was committed
  * meanwhile, because one snapshot passes the first check, even if the node never gets the entries above it.
  */
-export async function catchUpUnderLoad(world: SimCluster, check: () => boolean): Promise<void> {
+export async function catchUpUnderLoad(
+  world: SimCluster,
+  check: () => boolean,
+  pauseLoad?: () => void,
+): Promise<void> {
   const untilMs = world.scheduler.nowMs + livenessBoundMs(world);
   await world.run(untilMs, check);
-  await world.run(untilMs, catchUpCheck(world));
+  await world.run(untilMs, catchUpCheck(world, pauseLoad));
 }
 
 /**
@@ -77,6 +92,23 @@ function downloadAllowance(
       if (!behind.has(peer.id)) offered = Math.max(offered, peer.directory.parts.fileCount);
     const allowed = Math.min(stored, DOWNLOADS_MAX * offered);
     return Math.floor(allowed / SNAPSHOT_PARTS_IN_FLIGHT) * roundTripMsOf(world.plan);
+  };
+}
+
+/** Tells whether each voter that is up to date has since made more new parts than all of them together could have sent. */
+function outrunCheck(world: SimCluster, behind: ReadonlySet<string>): () => boolean {
+  const { scheduler, history } = world;
+  const beganMs = scheduler.nowMs;
+  const before = new Map(
+    world.honestNodes.map(({ directory: { parts } }) => [parts, parts.createdCount]),
+  );
+  return () => {
+    const created = world.honestNodes
+      .filter(({ id }) => !behind.has(id) && history.configuration.voters.includes(id))
+      .map(({ directory: { parts } }) => parts.createdCount - (before.get(parts) ?? 0));
+    const roundTrips = (scheduler.nowMs - beganMs) / roundTripMsOf(world.plan);
+    const sendable = created.length * SNAPSHOT_PARTS_IN_FLIGHT * roundTrips;
+    return created.length > 0 && created.every((count) => count > sendable);
   };
 }
 

@@ -32,7 +32,7 @@ export function randomSnapshotPlan(
   { onSnapshots }: AttackCatalogue,
 ): SimSnapshotPlan {
   // K6: choose the sizes so that a node can download a snapshot before two newer ones have replaced it, as is true with
-  // production sizes.
+  // production sizes. A fast cluster can still outrun a download, which `catchUpCheck` detects.
   const partBytesMin = random.pick([64, 256, 1_024]) * (isSlow ? 16 : 1);
   const sizes = {
     spacingBytesMin: random.pick([256, 512, 2_048]) * (isSlow ? 64 : 1),

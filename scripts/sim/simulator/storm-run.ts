@@ -29,13 +29,16 @@ export async function runStorm(
   await world.run(plan.stormMs);
   healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
-  const checkCatchUp = catchUpCheck(world);
+  const pauseLoad = (): void => {
+    clients.pause();
+    programs?.pause();
+  };
+  const checkCatchUp = catchUpCheck(world, pauseLoad);
   // After the faults end, keep the load until all honest members have caught up. Then stop the clients: all their
   // requests must be answered, and all nodes must reach the same state.
   await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
-  await catchUpUnderLoad(world, checkCatchUp);
-  clients.pause();
-  programs?.pause();
+  await catchUpUnderLoad(world, checkCatchUp, pauseLoad);
+  pauseLoad();
   clients.administrator?.conclude();
   const boundMs = await convergeOrThrow(world, checkCatchUp);
   const healedMs = scheduler.nowMs - healedAtMs;

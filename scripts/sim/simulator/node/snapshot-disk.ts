@@ -19,6 +19,8 @@ export class SimSnapshotDisk {
   #session = 0;
   /** How long the next part takes to write; by default as long as a sync of the log. */
   writeMs: () => number;
+  /** How many files were ever created. */
+  createdCount = 0;
 
   constructor(deps: SimSnapshotDiskDeps) {
     this.#deps = deps;
@@ -60,6 +62,7 @@ export class SimSnapshotDisk {
         touch();
         await this.#sync();
         if (session !== this.#session) return await new Promise<never>(() => undefined);
+        if (!this.#files.has(name)) this.createdCount++;
         this.#files.set(name, Uint8Array.from(bytes));
         this.#deps.onWritten?.();
         touch();
