@@ -198,8 +198,8 @@ const RECORDED_MUTANTS: readonly Mutant[] = [
     name: 'abandoned-lock-stays',
     rule: 'W25',
     why: 'a program that has given up or unlocked keeps its lease, so the others would wait for ever',
-    edits: [['modified: revision, isRemovable: true', 'modified: revision, isRemovable: false']],
-    seeds: 40,
+    edits: [['if (!ticket.isRemovable) return;', 'if (ticket.modified > 0) return;']],
+    seeds: 5,
     fixed: { etcd: true, nodes: 4, traitors: 0, stormMs: 4000 },
   },
   {

@@ -42,6 +42,14 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     title: 'the rotation of its key; it has missed a term: false',
   },
   {
+    name: 'abandoned-first-key-stays',
+    rule: 'W25',
+    why: 'a call that fails before it waits must not keep the lock until its lease ends',
+    edits: [['modified: revision, isRemovable: true', 'modified: revision, isRemovable: false']],
+    test: 'test/etcd/api/locks.test.ts',
+    title: 'an abandoned key goes although it is first',
+  },
+  {
     name: 'any-answer-settles',
     rule: 'C6',
     why: 'a request that was signed before a write was abandoned does not void it',
