@@ -153,6 +153,9 @@ test(
     );
     expect(third).toContain('node4 signed a different restore proposal');
     expect(third).toContain('more signatures are needed: 1');
+    // A run that signs a new fingerprint completes nothing, even beside the signatures of a quorum.
+    for (const id of ['node1', 'node4'])
+      expect(await restore(id)).not.toContain('that is a quorum');
     for (const id of DEFAULT_NODE_NAMES) expect(await restore(id)).toContain('that is a quorum');
     expect(await restore('node1')).toContain('complete already');
     await Promise.all(DEFAULT_NODE_NAMES.map((id) => cluster.spawn(id, at(id)).ready));
