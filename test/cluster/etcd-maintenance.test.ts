@@ -18,9 +18,9 @@ async function warningsOf(cluster: RealCluster): Promise<string> {
   return (out + err).match(/no running node.*/gu)?.join('\n') ?? '';
 }
 
-test.for([[], ['--tls'], ['--encrypted']])(
-  'a lease expires without its gateway: init %s',
-  async (flags) => {
+test.for([{ flags: [] }, { flags: ['--tls'] }, { flags: ['--encrypted'] }])(
+  'a lease expires without its gateway: init with $flags',
+  async ({ flags }) => {
     await using cluster = await RealCluster.make(1, [...FLAGS, ...flags]);
     await cluster.start();
     await using reader = await RealGateway.start(cluster, 'reader');
