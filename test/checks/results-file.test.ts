@@ -44,7 +44,7 @@ function ended(name: string, state: State, failed: readonly unknown[] = []) {
 }
 
 test('counts tests as they end, and keeps the files that have not ended', () => {
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   expect(read()).toEqual({ passed: 0, failed: 0, skipped: 0, notRun: ['test/a', 'test/b'] });
   results.onTestCaseResult(resultOf('passed'));
   results.onTestCaseResult(resultOf('failed'));
@@ -71,7 +71,7 @@ test('a file that fails without a failed test counts as one failure', () => {
 
 test('a test that blocks its process counts as a failure, and ends the run', () => {
   const exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
-  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   results.onTestModuleQueued(fileOf('a'));
   vi.advanceTimersByTime(9 * 60_000);
   results.onTestCaseResult(resultOf('passed'));

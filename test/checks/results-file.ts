@@ -56,7 +56,7 @@ export class ResultsFileReporter implements Reporter {
     this.#save();
     // Vitest prints the errors only at the end of the run, which may be many minutes later.
     const texts = errors.map(({ stack, message }) => stack ?? message);
-    process.stderr.write(`FAILED ${test.fullName}\n${texts.join('\n')}\n`);
+    process.stdout.write(`FAILED ${test.fullName}\n${texts.join('\n')}\n`);
   }
 
   onTestModuleEnd(file: Pick<TestModule, 'moduleId' | 'state' | 'children'>): void {
@@ -73,7 +73,7 @@ export class ResultsFileReporter implements Reporter {
 
   onTestRunEnd(): void {
     if (this.#awaitedTest !== '') {
-      process.stderr.write(`FAILED the required test did not run: ${this.#awaitedTest}\n`);
+      process.stdout.write(`FAILED the required test did not run: ${this.#awaitedTest}\n`);
       this.#results.failed++;
       this.#save();
     }
@@ -86,7 +86,7 @@ export class ResultsFileReporter implements Reporter {
     this.#results.skipped++;
     // `-t` skips all tests with other names, which may be thousands.
     if (this.#selectsByName) return;
-    process.stderr.write(`skipped: ${fullName}${note === undefined ? '' : ` (${note})`}\n`);
+    process.stdout.write(`skipped: ${fullName}${note === undefined ? '' : ` (${note})`}\n`);
   }
 
   #save(): void {
@@ -102,7 +102,7 @@ export class ResultsFileReporter implements Reporter {
 
   #giveUp(): void {
     const minutes = SILENCE_MS / 60_000;
-    process.stderr.write(
+    process.stdout.write(
       `no test has ended for ${minutes} minutes; one of these files blocks its process: ${[...this.#running.keys()].join(', ')}\n`,
     );
     this.#results.failed++;
