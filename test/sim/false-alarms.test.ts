@@ -76,7 +76,7 @@ test('F7: if writes outrun every download, the bound on catching up pauses the l
   const voters = world.nodes.slice(0, 3).map(({ directory }) => directory.parts);
   world.nodes[3]!.crash(world.random);
   await put('missed');
-  const pauseLoad = vi.fn();
+  const pauseLoad = vi.fn<() => void>();
   const check = catchUpCheck(world, pauseLoad);
   await put('later');
   expect(check()).toBe(false);
