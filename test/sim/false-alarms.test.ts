@@ -72,7 +72,7 @@ test('the bound on catching up gives a node time for the parts that it has store
 });
 
 test('F7: if writes outrun every download, the bound on catching up pauses the load, and begins once more', async () => {
-  const { world, put, run } = await start({ healedDelayMsMax: 20 });
+  const { world, put, run } = await start({ healedDelayMsMax: 20, syncMsMax: 0 });
   const voters = world.nodes.slice(0, 3).map(({ directory }) => directory.parts);
   world.nodes[3]!.crash(world.random);
   await put('missed');
@@ -81,8 +81,8 @@ test('F7: if writes outrun every download, the bound on catching up pauses the l
   await put('later');
   expect(check()).toBe(false);
   await run(12_000);
-  // Three voters can send about 3,600 parts in this time.
-  for (const parts of voters) parts.createdCount += 3_000;
+  // Three voters can send about 7,200 parts in this time.
+  for (const parts of voters) parts.createdCount += 7_000;
   expect(check).toThrow('n4 has not caught up');
   expect(pauseLoad).not.toHaveBeenCalled();
 

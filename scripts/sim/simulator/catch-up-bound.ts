@@ -95,7 +95,7 @@ function downloadAllowance(
   };
 }
 
-/** Tells whether each voter that is up to date has since made more new parts than all of them together could have sent. */
+/** Reports whether each voter that is up to date has since made more new parts than all of them together could have sent. */
 function outrunCheck(world: SimCluster, behind: ReadonlySet<string>): () => boolean {
   const { scheduler, history } = world;
   const beganMs = scheduler.nowMs;
@@ -106,7 +106,8 @@ function outrunCheck(world: SimCluster, behind: ReadonlySet<string>): () => bool
     const created = world.honestNodes
       .filter(({ id }) => !behind.has(id) && history.configuration.voters.includes(id))
       .map(({ directory: { parts } }) => parts.createdCount - (before.get(parts) ?? 0));
-    const roundTrips = (scheduler.nowMs - beganMs) / roundTripMsOf(world.plan);
+    // The mean round trip takes about half as long as the slowest.
+    const roundTrips = (scheduler.nowMs - beganMs) / (roundTripMsOf(world.plan) / 2);
     const sendable = created.length * SNAPSHOT_PARTS_IN_FLIGHT * roundTrips;
     return created.length > 0 && created.every((count) => count > sendable);
   };
