@@ -76,20 +76,20 @@ test('F7: if writes outrun every download, the bound on catching up pauses the l
   const voters = world.nodes.slice(0, 3).map(({ directory }) => directory.parts);
   world.nodes[3]!.crash(world.random);
   await put('missed');
-  const pauseLoad = vi.fn<() => void>();
-  const check = catchUpCheck(world, pauseLoad);
+  const pause = vi.fn<() => void>();
+  const check = catchUpCheck(world, { pause, isPausedEarly: false });
   await put('later');
   expect(check()).toBe(false);
   await run(12_000);
   // Three voters can send about 7,200 parts in this time.
   for (const parts of voters) parts.createdCount += 7_000;
   expect(check).toThrow('n4 has not caught up');
-  expect(pauseLoad).not.toHaveBeenCalled();
+  expect(pause).not.toHaveBeenCalled();
 
   for (const parts of voters) parts.createdCount += 1_000;
   expect(check()).toBe(false);
   for (const parts of voters) parts.createdCount += 100_000;
   await run(12_000);
   expect(check).toThrow('n4 has not caught up');
-  expect(pauseLoad).toHaveBeenCalledOnce();
+  expect(pause).toHaveBeenCalledOnce();
 });

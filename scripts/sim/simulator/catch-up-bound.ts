@@ -20,22 +20,28 @@ const ROUND_TRIPS = 10;
 /** How often a node may download all parts that a peer holds, because newer snapshots can overtake a download. */
 const DOWNLOADS_MAX = 3;
 
+/** F7 promises nothing while writes outrun every download, as they can with the simulator's tiny snapshots. */
+export interface PausableLoad {
+  readonly pause: () => void;
+  /** Whether a check has paused the load for that reason. */
+  isPausedEarly: boolean;
+}
+
 /**
  * Call this when the faults end. The returned check throws if an honest member takes too long to apply what was committed
  * by then. It returns whether none is behind any more.
  *
- * F7 promises nothing while writes outrun every download, as they can with the simulator's tiny snapshots. Then the check
- * calls `pauseLoad`, and the bound begins once more.
+ * If `load` outruns every download, the check pauses it, and the bound begins once more. A later check of the same load
+ * then waits for no commit.
  */
-export function catchUpCheck(world: SimCluster, pauseLoad?: () => void): () => boolean {
+export function catchUpCheck(world: SimCluster, load?: PausableLoad): () => boolean {
   const { history, checkers, scheduler } = world;
   const goal = checkers.agreement.highest;
   const baseMs = catchUpBoundMs(world, goal);
   const behind = new Set(history.configuration.members.map(({ id }) => id));
   const downloadMsOf = downloadAllowance(world, behind);
   const isOutrun = outrunCheck(world, behind);
-  let pause = pauseLoad;
-  let sinceMs = Infinity;
+  let sinceMs = load?.isPausedEarly === true ? scheduler.nowMs : Infinity;
   return () => {
     if (world.hasTooManyTraitors) return true;
     if (checkers.agreement.highest > goal) sinceMs = Math.min(sinceMs, scheduler.nowMs);
@@ -46,9 +52,9 @@ export function catchUpCheck(world: SimCluster, pauseLoad?: () => void): () => b
       if (!behind.has(id)) continue;
       const boundMs = baseMs + downloadMsOf(node);
       if (scheduler.nowMs - sinceMs <= boundMs) continue;
-      if (pause !== undefined && isOutrun()) {
-        pause();
-        pause = undefined;
+      if (load?.isPausedEarly === false && isOutrun()) {
+        load.pause();
+        load.isPausedEarly = true;
         sinceMs = scheduler.nowMs;
         continue;
       }
@@ -66,11 +72,11 @@ export function catchUpCheck(world: SimCluster, pauseLoad?: () => void): () => b
 export async function catchUpUnderLoad(
   world: SimCluster,
   check: () => boolean,
-  pauseLoad?: () => void,
+  load?: PausableLoad,
 ): Promise<void> {
   const untilMs = world.scheduler.nowMs + livenessBoundMs(world);
   await world.run(untilMs, check);
-  await world.run(untilMs, catchUpCheck(world, pauseLoad));
+  await world.run(untilMs, catchUpCheck(world, load));
 }
 
 /**

@@ -2,7 +2,7 @@
  * Ordinary seeds: a fault phase, after which the healed cluster must answer every request and converge. Some seeds then
  * run the lagging-voter scenario. At the end, all honest nodes restart.
  */
-import { catchUpCheck, catchUpUnderLoad } from './catch-up-bound.ts';
+import { catchUpCheck, catchUpUnderLoad, type PausableLoad } from './catch-up-bound.ts';
 import { assertNoStuckVoters } from './checkers/stuck-voters.ts';
 import type { SimCluster } from './cluster.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -29,16 +29,19 @@ export async function runStorm(
   await world.run(plan.stormMs);
   healAllFaults(world);
   const healedAtMs = scheduler.nowMs;
-  const pauseLoad = (): void => {
-    clients.pause();
-    programs?.pause();
+  const load: PausableLoad = {
+    pause: () => {
+      clients.pause();
+      programs?.pause();
+    },
+    isPausedEarly: false,
   };
-  const checkCatchUp = catchUpCheck(world, pauseLoad);
+  const checkCatchUp = catchUpCheck(world, load);
   // After the faults end, keep the load until all honest members have caught up. Then stop the clients: all their
   // requests must be answered, and all nodes must reach the same state.
   await world.run(healedAtMs + (programs === null ? 1_500 : 3_000));
-  await catchUpUnderLoad(world, checkCatchUp, pauseLoad);
-  pauseLoad();
+  await catchUpUnderLoad(world, checkCatchUp, load);
+  load.pause();
   clients.administrator?.conclude();
   const boundMs = await convergeOrThrow(world, checkCatchUp);
   const healedMs = scheduler.nowMs - healedAtMs;

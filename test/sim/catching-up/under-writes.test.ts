@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
-import { catchUpUnderLoad } from '../../../scripts/sim/simulator/catch-up-bound.ts';
+import { catchUpCheck, catchUpUnderLoad } from '../../../scripts/sim/simulator/catch-up-bound.ts';
 import { withCatchUp } from '../../../scripts/sim/simulator/catch-up/plan.ts';
 import { runCatchUp, type CatchUpOutcome } from '../../../scripts/sim/simulator/catch-up/run.ts';
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
@@ -95,6 +95,40 @@ test('an ordinary seed fails if a node has the entries of the fault phase, but g
   simulatedClientClock(world).every(500, () => void client.put('key', 'value'));
   await expect(catchUpUnderLoad(world, () => true)).rejects.toThrow('n4 has not caught up');
 });
+
+test('an ordinary seed fails if a node stays behind after the load was paused, although nothing commits', async () => {
+  const { world } = await new LaggingCluster('entries', NO_TRAITORS, {
+    isChecked: true,
+  }).fallBehind(3);
+  const load = { pause: () => undefined, isPausedEarly: true };
+  await expect(catchUpUnderLoad(world, () => true, load)).rejects.toThrow('n4 has not caught up');
+});
+
+test.for([
+  { valueBytes: 100, isPausedEarly: false },
+  { valueBytes: 20_000, isPausedEarly: true },
+])(
+  'F7: an ordinary seed pauses only a load that outruns every download: %o',
+  async ({ valueBytes, isPausedEarly }) => {
+    const plan = { isChecked: true, snapshots: FREQUENT_SNAPSHOTS, healedDelayMsMax: 20 };
+    const cluster = await new LaggingCluster('a snapshot', NO_TRAITORS, plan).fallBehind(3);
+    const { world, client, victim } = cluster;
+    const random = new Random(2);
+    const pause = simulatedClientClock(world).every(100, () => {
+      void client.put(
+        'key',
+        Uint8Array.from({ length: valueBytes }, () => random.below(256)),
+      );
+    });
+    const load = { pause, isPausedEarly: false };
+    await cluster.run(1_000);
+    world.network.holdsMs = (from, to) => ([from, to].includes(victim.id) ? 10 : 0);
+    victim.start();
+    await catchUpUnderLoad(world, catchUpCheck(world, load), load);
+    expect(load.isPausedEarly).toBe(isPausedEarly);
+    expect(victim.status.applied).toBeGreaterThan(10);
+  },
+);
 
 test('K6: a voter catches up beside a silent peer, although each snapshot lives under a second', async () => {
   const make: Traitors['make'] = () => ({
