@@ -75,8 +75,8 @@ const DATA: readonly AttackPair[] = [
       'headerCodec.write(writer.text(ENTRY_TAG), header)',
       'headerCodec.write(writer.text(ENTRY_TAG), { ...header, parent: header.payloadDigest })',
     ]),
-    harm: LOST,
-    guarantees: ['never lost'],
+    harm: FORKED,
+    guarantees: ['different entries'],
     isQuick: true,
   },
   {

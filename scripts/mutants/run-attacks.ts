@@ -12,7 +12,7 @@ import type { MutantRunOptions } from './runner.ts';
 
 /** The shortest round that the lab judges, under a light load. The seed fixes the attacker's choices. */
 const ROUND = ['--seconds', '1', '--clients', '2', '--in-flight', '2', '--seed', '1'];
-/** How often an inconclusive round is played. */
+/** A round that is not judged says nothing about its pair, so it is repeated. */
 const ATTEMPTS = 3;
 
 export interface PairRound {
@@ -47,18 +47,6 @@ export function judgePairRound(
   return { verdict: isDoubted ? NOT_JUDGED : verdict, isExpected: false, reasons };
 }
 
-/**
- * Whether a round says nothing about its pair. Another harm can hide a mutant's own: a node that halts at a fork shows
- * no lost write. A real build that breaks is never played again.
- */
-export function isInconclusive({
-  isMutant,
-  verdict,
-  isExpected,
-}: Pick<PairRound, 'isMutant' | 'verdict' | 'isExpected'>): boolean {
-  return verdict === NOT_JUDGED || (isMutant && verdict === 'broken' && !isExpected);
-}
-
 /** Ends early, and without an error, when `stop` aborts. */
 export async function runAttackPairs(
   pairs: readonly AttackPair[],
@@ -80,7 +68,7 @@ export async function runAttackPairs(
       const judged = result
         ? judgePairRound(pair, isMutant, result)
         : { verdict: 'failed', isExpected: false, reasons: [output.trim()] };
-      if (!isInconclusive({ isMutant, ...judged }) || attempt === ATTEMPTS)
+      if (judged.verdict !== NOT_JUDGED || attempt === ATTEMPTS)
         return note({ pair, isMutant, ...judged, output });
     }
   };

@@ -6,7 +6,7 @@ import { attackNamed } from '../../scripts/attack/catalogue.ts';
 import type { AttackVerdict } from '../../scripts/attack/result.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
-import { isInconclusive, judgePairRound } from '../../scripts/mutants/run-attacks.ts';
+import { judgePairRound } from '../../scripts/mutants/run-attacks.ts';
 import { makeAttackResult } from '../attack/reports.ts';
 import { LEADER_ATTACK } from '../attack/rounds.ts';
 
@@ -42,14 +42,4 @@ test.for<[isMutant: boolean, AttackVerdict, reasons: string[], shown: string, is
   const result = { ...makeAttackResult(LEADER_ATTACK, []), verdict, reasons };
   const judged = judgePairRound({ harm: /is lost/u }, isMutant, result);
   expect(judged).toMatchObject({ verdict: shown, isExpected });
-});
-
-test.for([
-  { isMutant: true, verdict: 'broken', isExpected: false, isRepeated: true },
-  { isMutant: true, verdict: 'broken', isExpected: true, isRepeated: false },
-  { isMutant: true, verdict: 'held', isExpected: false, isRepeated: false },
-  { isMutant: false, verdict: 'broken', isExpected: false, isRepeated: false },
-  { isMutant: false, verdict: 'not judged', isExpected: false, isRepeated: true },
-])('only an inconclusive round is repeated: %j', ({ isRepeated, ...round }) => {
-  expect(isInconclusive(round)).toBe(isRepeated);
 });

@@ -3,7 +3,8 @@
  * anyway would do no harm, even if a node accepted it.
  */
 import { parentPosition, positionOf, type Entry } from '../../../src/consensus/model/entry.ts';
-import type { AppendEntries } from '../../../src/consensus/model/message.ts';
+import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import type { AppendEntries, PeerMessage } from '../../../src/consensus/model/message.ts';
 import type { TangaroaAttackDescriptor, Traitor } from '../../adversary/traitor.ts';
 import { makeEntry } from '../../lib/protocol/make-entry.ts';
 
@@ -18,8 +19,18 @@ type Deception = (
   held: { readonly entries: readonly Entry[]; readonly rival: Entry; readonly last: AppendEntries },
 ) => AppendEntries | null;
 
-/** The victim may fetch the true entry first, so the leader tries several times. */
-const DECEPTIONS = 3;
+interface Hold {
+  readonly untilMs: number;
+  readonly rival: Entry;
+  /** The true entries, from the one that `rival` replaces. */
+  readonly entries: Entry[];
+  readonly messages: { readonly message: PeerMessage; readonly to: NodeId }[];
+}
+
+/** How long the leader holds back its messages. If all waiting requests are in one entry, no further entry follows. */
+const HOLD_MS = 100;
+/** More holds could cost the leader its term (S5) before its next attack begins. */
+const HOLDS_MAX = 10;
 /** The time for the victim to restore the link, which it closes after an invalid message. */
 const PAUSE_MS = 400;
 
@@ -32,30 +43,48 @@ function rivalOf(me: Traitor, { header, content }: Entry): Entry | null {
   return me.forge.entry(parent, header.term, { ...content, requests: [earlier] }, header.timestamp);
 }
 
-/** Deceives one voter, and then continues with the attack `next`. */
+/**
+ * Deceives one voter, and then continues with the attack `next`. Until the lie is complete, the leader holds back its
+ * messages to all peers. Otherwise the victim could fetch the true entry from them first.
+ */
 function deceiveOneVoter(deceive: Deception, next: MakeAttack): MakeAttack {
   return (me) => {
     const later = next(me);
-    let [left, nextMs] = [DECEPTIONS, 0];
-    let entries: readonly Entry[] = [];
+    let [holdsLeft, laterMs] = [HOLDS_MAX, Infinity];
+    let hold: Hold | null = null;
+    const release = (held: Hold['messages']): void => {
+      hold = null;
+      if (holdsLeft === 0) laterMs = me.nowMs + PAUSE_MS;
+      for (const { message, to } of held) me.send(to, message);
+    };
+    const beginHold = (message: PeerMessage): Hold | null => {
+      const first = message.kind === 'append-entries' ? message.entries[0] : undefined;
+      const rival = first === undefined || holdsLeft === 0 ? null : rivalOf(me, first);
+      if (rival === null) return null;
+      holdsLeft--;
+      return { untilMs: me.nowMs + HOLD_MS, rival, entries: [], messages: [] };
+    };
     return {
       onReceive: (message, from) => later.onReceive?.(message, from, me) ?? [message],
+      onTick: () => {
+        if (hold !== null && me.nowMs >= hold.untilMs) release(hold.messages);
+      },
       onSend: (message, to) => {
-        if (me.nowMs < nextMs) return [message];
-        if (left === 0) return later.onSend?.(message, to, me) ?? [message];
-        if (message.kind !== 'append-entries' || to !== me.coordinator.honest.at(-1))
-          return [message];
-        const isNext = message.signed.statement.previous.hash === entries.at(-1)?.hash;
-        entries = [...(isNext ? entries : []), ...message.entries];
-        const rival = entries[0] === undefined ? null : rivalOf(me, entries[0]);
-        if (rival === null) {
-          entries = [];
-          return [message];
-        }
+        if (me.nowMs >= laterMs) return later.onSend?.(message, to, me) ?? [message];
+        hold ??= beginHold(message);
+        if (hold === null) return [message];
+        const { rival, entries, messages } = hold;
+        messages.push({ message, to });
+        if (message.kind !== 'append-entries' || to !== me.coordinator.honest.at(-1)) return [];
+        const tip = entries.at(-1)?.hash ?? rival.header.parent;
+        if (message.signed.statement.previous.hash !== tip) return [];
+        entries.push(...message.entries);
         const lie = deceive(me, { entries, rival, last: message });
         if (lie === null) return [];
-        [left, nextMs, entries] = [left - 1, me.nowMs + PAUSE_MS, []];
-        return [lie];
+        me.send(to, lie);
+        holdsLeft = 0;
+        release(messages.filter((one) => one.to !== to || one.message.kind !== 'append-entries'));
+        return [];
       },
     };
   };
