@@ -64,6 +64,7 @@ const FORGED = /the log has a request that no client sent/u;
 const FALSE_ANSWER = /clients accepted \d+ false answers/u;
 const EXECUTED_AGAIN = /a record's value differs|false answers \(increment/u;
 const MISDATED = /the timestamp of a write is false/u;
+const BACKDATED = /the time of the log goes back/u;
 const DEPOSED = /the honest leader \w+ was deposed/u;
 const OUT_OF_TURN = /terms in a row/u;
 const OUTAGE = /nothing was acknowledged for/u;
@@ -146,7 +147,7 @@ const DATA: readonly AttackPair[] = [
       'if (header.timestamp < parent.timestamp) return `entry',
       'if (header.timestamp < 0) return `entry',
     ]),
-    harm: MISDATED,
+    harm: BACKDATED,
     guarantees: ['Timestamps never go back'],
   },
 ];

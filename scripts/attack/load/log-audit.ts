@@ -17,6 +17,7 @@ export const LOG_DEFECTS = {
   forged: 'the log has a request that no client sent',
   omitted: 'an acknowledged write is not in its log entry',
   forked: 'a committed entry differs from that of another honest node',
+  backdated: 'the time of the log goes back',
   unproven: 'the log has an invalid certificate',
 } as const;
 export type LogDefect = keyof typeof LOG_DEFECTS;
@@ -64,16 +65,18 @@ export class LogAuditor {
     log: AsyncIterable<Entry> | Iterable<Entry>,
     stolen: readonly string[],
   ): Promise<LogAuditResult> {
-    const counts = { entries: 0, forged: 0, omitted: 0, forked: 0, unproven: 0 };
+    const counts = { entries: 0, forged: 0, omitted: 0, forked: 0, backdated: 0, unproven: 0 };
     const examples: string[] = [];
     let from: number | null = null;
+    let previousMs = -Infinity;
     try {
       for await (const entry of log) {
-        const { index } = entry.header;
+        const { index, timestamp } = entry.header;
         from ??= index;
         counts.entries++;
-        for (const [kind, detail] of this.#defectsOf(node, entry, stolen))
+        for (const [kind, detail] of this.#defectsOf(node, entry, previousMs, stolen))
           if (counts[kind]++ < EXAMPLES) examples.push(`${kind} entry ${index}: ${detail}`);
+        previousMs = timestamp;
       }
     } catch (error) {
       // N5: such a log cannot be read because its node has accepted a false proof.
@@ -87,8 +90,12 @@ export class LogAuditor {
   *#defectsOf(
     node: string,
     { header, payload, content }: Entry,
+    previousMs: number,
     stolen: readonly string[],
   ): Generator<readonly [LogDefect, string]> {
+    // N2: clients learn the timestamps of only a few entries.
+    if (header.timestamp < previousMs)
+      yield ['backdated', `${previousMs - header.timestamp} ms before its parent`];
     const requests = content.kind === 'batch' ? content.requests : [];
     for (const request of requests)
       if (

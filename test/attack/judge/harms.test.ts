@@ -139,7 +139,12 @@ test('a page may end early, if it says where the next one begins', async () => {
   expect((await play({ ...NO_HARM, name: 'scan', result })).verdict).toBe('held');
 });
 
-const FORGED = entryOf(999, 0, { type: 'put', key: utf8('admin'), value: 1n, ttlMs: 1 });
+const FORGED = entryOf(999, Number.MAX_SAFE_INTEGER, {
+  type: 'put',
+  key: utf8('admin'),
+  value: 1n,
+  ttlMs: 1,
+});
 const EMPTY = { kind: 'batch', requests: [] } as const;
 
 test.for<[reason: string, log: NonNullable<Faults['log']>]>([
@@ -150,6 +155,17 @@ test.for<[reason: string, log: NonNullable<Faults['log']>]>([
   [
     'an acknowledged write is not in its log entry at node3 (1 at node3, such as entry 11: put "lab/load/000000000")',
     (log) => log.with(0, { ...log[0]!, content: EMPTY }),
+  ],
+  [
+    'the time of the log goes back at node3 (1 at node3, such as entry 999: 1 ms before its parent)',
+    (log) => {
+      const { header, payload } = log.at(-1)!;
+      const timestamp = header.timestamp - 1;
+      return [
+        ...log,
+        { header: { ...header, index: 999, timestamp }, payload, content: EMPTY } as Entry,
+      ];
+    },
   ],
   [
     'a committed entry differs from that of another honest node at node3 (1 at node3, such as entry 11: node2 has another)',
