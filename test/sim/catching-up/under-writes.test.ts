@@ -87,6 +87,22 @@ test('a catch-up seed fails if the node stays behind, or at an election', async 
   await expect(catchUp(light, resign)).rejects.toMatchObject({ checker: 'calm' });
 });
 
+test('a catch-up seed lets a lagging learner enter the term of its incident late, but fails at a further election', async () => {
+  const far = {
+    linkBytesPerMs: 1_000,
+    loadPercent: 49,
+    valueBytes: 400_000,
+    stateBytes: 1_000_000,
+    absence: 'new learner',
+    absenceMs: 15_000,
+    incident: 'election',
+  } as const;
+  await expect(catchUp(far)).resolves.toBeDefined();
+  const resign = ({ scheduler, nodes }: SimCluster): void =>
+    scheduler.after(37_000, () => nodes.find(({ status }) => status.role === 'leader')!.resign());
+  await expect(catchUp(far, resign)).rejects.toMatchObject({ checker: 'calm' });
+});
+
 test('an ordinary seed fails if a node has the entries of the fault phase, but gets no later ones', async () => {
   const cluster = await new LaggingCluster('entries', NO_TRAITORS, { isChecked: true }).fallBehind(
     3,

@@ -57,8 +57,8 @@ function runFor(world: SimCluster, ms: number): Promise<void> {
   return world.run(world.scheduler.nowMs + ms);
 }
 
-function forbidElections({ checkers }: SimCluster): void {
-  checkers.add(new CalmChecker(() => Infinity));
+function forbidElections({ checkers }: SimCluster, lagging?: SimNode): void {
+  checkers.add(new CalmChecker(() => Infinity, lagging?.id));
 }
 
 function writtenBytesPerMs({ linkBytesPerMs, loadPercent }: SimCatchUpPlan): number {
@@ -125,7 +125,7 @@ async function causeIncident(
   await world.run(world.scheduler.nowMs + TIMEOUTS_MS, () =>
     world.nodes.every(({ up, status }) => !up || status.term >= term),
   );
-  forbidElections(world);
+  forbidElections(world, node.status.term < term ? node : undefined);
 }
 
 function catchUpBoundMs(plan: SimCatchUpPlan, voters: number): number {

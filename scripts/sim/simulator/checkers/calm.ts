@@ -11,9 +11,12 @@ export class CalmChecker implements InvariantChecker {
   /** Each node's last suspicion in its epoch. */
   readonly #suspicions = new Map<NodeId, string>();
   readonly #stallMsMax: () => number;
+  readonly #lagging: NodeId | null;
 
-  constructor(stallMsMax: () => number) {
+  /** The node `lagging` may enter a term that began before this check. The other nodes show any new election. */
+  constructor(stallMsMax: () => number, lagging: NodeId | null = null) {
     this.#stallMsMax = stallMsMax;
+    this.#lagging = lagging;
   }
 
   readState(node: NodeId, tookMs: number): void {
@@ -26,7 +29,7 @@ export class CalmChecker implements InvariantChecker {
   reported(node: NodeId, { code, text }: NodeLogLine): void {
     if (code === 'entered-epoch') this.#suspicions.delete(node);
     if (code === 'suspect') this.#suspicions.set(node, `${node} ${text}`);
-    if (code !== 'entered-term') return;
+    if (code !== 'entered-term' || node === this.#lagging) return;
     const reasons = [...this.#suspicions.values()].join('; ');
     throw new InvariantViolation(this.name, `${node} ${text} in a healthy cluster: ${reasons}`);
   }
