@@ -159,12 +159,9 @@ test.for<[reason: string, log: NonNullable<Faults['log']>]>([
   [
     'the time of the log goes back at node3 (1 at node3, such as entry 999: 1 ms before its parent)',
     (log) => {
-      const { header, payload } = log.at(-1)!;
-      const timestamp = header.timestamp - 1;
-      return [
-        ...log,
-        { header: { ...header, index: 999, timestamp }, payload, content: EMPTY } as Entry,
-      ];
+      const last = log.at(-1)!;
+      const header = { ...FORGED.header, timestamp: last.header.timestamp - 1 };
+      return [...log, { ...FORGED, header, content: EMPTY }];
     },
   ],
   [
