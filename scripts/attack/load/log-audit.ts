@@ -93,7 +93,7 @@ export class LogAuditor {
     previousMs: number,
     stolen: readonly string[],
   ): Generator<readonly [LogDefect, string]> {
-    // N2: clients learn the timestamps of only a few entries.
+    // N2: the audit of records can miss this, because clients learn the timestamps of only a few entries.
     if (header.timestamp < previousMs)
       yield ['backdated', `${previousMs - header.timestamp} ms before its parent`];
     const requests = content.kind === 'batch' ? content.requests : [];

@@ -3,7 +3,7 @@
  * and must catch up with the rest of its link, without causing an election.
  */
 import { limits } from '../../../../src/base/limits.ts';
-import type { ClientId } from '../../../../src/consensus/model/ids.ts';
+import type { ClientId, NodeId } from '../../../../src/consensus/model/ids.ts';
 import { addNodeAsStandby, replaceVoters } from '../changes/next-node-change.ts';
 import { CalmChecker } from '../checkers/calm.ts';
 import { InvariantViolation } from '../checkers/checker.ts';
@@ -57,8 +57,8 @@ function runFor(world: SimCluster, ms: number): Promise<void> {
   return world.run(world.scheduler.nowMs + ms);
 }
 
-function forbidElections({ checkers }: SimCluster, lagging?: SimNode): void {
-  checkers.add(new CalmChecker(() => Infinity, lagging?.id));
+function forbidElections({ checkers }: SimCluster, entersOldTerm?: (id: NodeId) => boolean): void {
+  checkers.add(new CalmChecker(() => Infinity, entersOldTerm));
 }
 
 function writtenBytesPerMs({ linkBytesPerMs, loadPercent }: SimCatchUpPlan): number {
@@ -125,7 +125,7 @@ async function causeIncident(
   await world.run(world.scheduler.nowMs + TIMEOUTS_MS, () =>
     world.nodes.every(({ up, status }) => !up || status.term >= term),
   );
-  forbidElections(world, node.status.term < term ? node : undefined);
+  forbidElections(world, (id) => id === node.id && node.status.term < term);
 }
 
 function catchUpBoundMs(plan: SimCatchUpPlan, voters: number): number {

@@ -11,12 +11,12 @@ export class CalmChecker implements InvariantChecker {
   /** Each node's last suspicion in its epoch. */
   readonly #suspicions = new Map<NodeId, string>();
   readonly #stallMsMax: () => number;
-  readonly #lagging: NodeId | null;
+  readonly #entersOldTerm: (node: NodeId) => boolean;
 
-  /** The node `lagging` may enter a term that began before this check. The other nodes show any new election. */
-  constructor(stallMsMax: () => number, lagging: NodeId | null = null) {
+  /** `entersOldTerm` exempts a lagging node while it enters a term that began before this check. */
+  constructor(stallMsMax: () => number, entersOldTerm: (node: NodeId) => boolean = () => false) {
     this.#stallMsMax = stallMsMax;
-    this.#lagging = lagging;
+    this.#entersOldTerm = entersOldTerm;
   }
 
   readState(node: NodeId, tookMs: number): void {
@@ -29,7 +29,7 @@ export class CalmChecker implements InvariantChecker {
   reported(node: NodeId, { code, text }: NodeLogLine): void {
     if (code === 'entered-epoch') this.#suspicions.delete(node);
     if (code === 'suspect') this.#suspicions.set(node, `${node} ${text}`);
-    if (code !== 'entered-term' || node === this.#lagging) return;
+    if (code !== 'entered-term' || this.#entersOldTerm(node)) return;
     const reasons = [...this.#suspicions.values()].join('; ');
     throw new InvariantViolation(this.name, `${node} ${text} in a healthy cluster: ${reasons}`);
   }
