@@ -1,6 +1,7 @@
 /** How long a fetch takes with a faulty peer, after an outage, and over slow links (F1, F2, F6). */
 import { expect, test } from 'vitest';
 import { idOf } from '../../../scripts/lib/cores/cluster.ts';
+import type { Entry } from '../../../src/consensus/model/entry.ts';
 import {
   answerQueue,
   ObservedLinks,
@@ -116,6 +117,28 @@ test('F1: no copy of a request queues behind an answer that is arriving', () => 
   const answer: Answer = (peer, nowMs) => ({ count: 1, lateMs: delayMs(peer, nowMs) });
   expect(fetchMs(2, 21_000, answer, true, isReceiving)).toBeLessThan(21_000);
 });
+
+test.for([
+  { quietMs: 0, fetches: 1 },
+  { quietMs: 6_000, fetches: 1 },
+  { quietMs: 10_000, fetches: 3 },
+])(
+  'F1: a node remembers slow answers for ten seconds without a gap: %o',
+  ({ quietMs, fetches }) => {
+    const p = new ScriptedPeers(4);
+    const entries = p.chain(1, 6);
+    const [first, second] = [entries[2]!, entries[5]!];
+    const { signed: leader } = p.append(1, 1, [first]);
+    const keepLeading = (head: Entry) => (ms: number) => ms % 100 === 0 && p.heartbeats(head);
+    const slowly = () => ({ entries: entries.slice(0, 3), leader, lateMs: 2_000 });
+    p.serving(5_000, slowly, keepLeading(first));
+    expect(p.status.accepted.hash).toBe(first.hash);
+    p.serving(quietMs, () => null, keepLeading(first));
+    p.forget();
+    p.serving(1_000, () => null, keepLeading(second));
+    expect(p.sent('fetch-entries')).toHaveLength(fetches);
+  },
+);
 
 test('F6: a frame that never ends delays a fetch no more than silence', () => {
   const answer: Answer = (peer) => (peer === 'n1' ? null : { count: 5, lateMs: 20 });

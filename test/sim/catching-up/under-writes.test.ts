@@ -9,7 +9,8 @@ import { catchUpCheck, catchUpUnderLoad } from '../../../scripts/sim/simulator/c
 import { withCatchUp } from '../../../scripts/sim/simulator/catch-up/plan.ts';
 import { runCatchUp, type CatchUpOutcome } from '../../../scripts/sim/simulator/catch-up/run.ts';
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
-import type { SimCatchUpPlan } from '../../../scripts/sim/simulator/plan.ts';
+import { NO_PLAN_OVERRIDES, type SimCatchUpPlan } from '../../../scripts/sim/simulator/plan.ts';
+import { runSeed } from '../../../scripts/sim/simulator/run.ts';
 import { simulatedClientClock } from '../../../scripts/sim/simulator/clients/library.ts';
 import { sampled } from '../../support/size.ts';
 import { faultlessPlan, FREQUENT_SNAPSHOTS } from '../faultless-cluster.ts';
@@ -77,6 +78,14 @@ test.for<Partial<SimCatchUpPlan>>([
   const far = { absenceMs: 12_000, stateBytes: 10_000_000, valueBytes: 250_000 };
   await expect(catchUp({ ...far, ...changes })).resolves.toBeDefined();
 });
+
+test.for([16801036, 16801056])(
+  'F1: a node whose gap closes and opens again does not fill its link with copies: seed %i',
+  async (seed) => {
+    const fixed = { ...NO_PLAN_OVERRIDES, mode: { name: 'catch-up' } } as const;
+    await expect(runSeed(seed, NODE_RUNTIME, fixed)).resolves.toBeDefined();
+  },
+);
 
 test('a catch-up seed fails if the node stays behind, or at an election', async () => {
   const light = { loadPercent: 2, stateBytes: 1 };
