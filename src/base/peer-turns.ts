@@ -47,6 +47,12 @@ export class PeerTurns<Peer> {
     return this.#peers.get(peer)?.timer.awaits(from) === true;
   }
 
+  /** Whether an answer that begins at this index ends the request in flight. The answer to an earlier request does not. */
+  isAwaited(peer: Peer, from: number): boolean {
+    if (peer !== this.awaited) return false;
+    return this.#of(peer).pending?.from === from || !this.owes(peer, from);
+  }
+
   /** Whether the request in flight has timed out, or its link is gone. */
   isOverdue(connected: readonly Peer[], nowMs: number): boolean {
     if (this.#turn === null || this.#askedAtMs === null) return false;
@@ -90,9 +96,10 @@ export class PeerTurns<Peer> {
   /** Records an answer that begins at the index `from`, also a late one. */
   onAnswer(peer: Peer, from: number, isUseful: boolean, nowMs: number): void {
     const requests = this.#of(peer);
+    const isAwaited = this.isAwaited(peer, from);
     requests.timer.onAnswer(from, nowMs);
     if (requests.pending?.from === from) requests.pending = null;
-    if (peer !== this.awaited) return;
+    if (!isAwaited) return;
     if (!isUseful) return this.fail();
     this.#failures = 0;
     this.#askedAtMs = null;

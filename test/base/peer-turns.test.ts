@@ -99,6 +99,17 @@ test.for([
   },
 );
 
+test('F1: the answer to an earlier request does not end the request in flight, but any other answer does', () => {
+  const turns = new PeerTurns<string>({ minMs: 200, maxMs: 1_600 });
+  turns.onRequest('a', 1, 0);
+  turns.fail();
+  turns.onRequest('a', 21, 200);
+  turns.onAnswer('a', 1, false, 300);
+  expect(turns.awaited).toBe('a');
+  turns.onAnswer('a', 1, false, 310);
+  expect(turns.awaited).toBeNull();
+});
+
 test('F1: a late answer does not shorten the timeout, because the copies that it caused still fill the link', () => {
   const peers = ['a', 'b', 'c', 'd'];
   const turns = new PeerTurns<string>({ minMs: 200, maxMs: 1_600 });

@@ -107,7 +107,7 @@ export function onFetchedEntries(
   const f = s.fetching;
   if (!f.asked.has(from)) return;
   f.pacer.onAnswer(from, untrimmed.from, untrimmed.bytes, s.now.monotonicMs);
-  const isAnswer = f.turns?.awaited === from;
+  const isAnswer = f.turns?.isAwaited(from, untrimmed.from) === true;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);
   if (leader !== null) recordLeaderStatement(s, leader);

@@ -140,7 +140,7 @@ export class LostEntryFetcher {
     const entries = this.#turns.owes(peer, from) ? this.#fillGaps(body) : [];
     const [first] = entries;
     const isUseful = first !== undefined;
-    if (!isUseful && peer === this.#turns.awaited) this.#nextAtMs = now + PAUSE_MS;
+    if (!isUseful && this.#turns.isAwaited(peer, from)) this.#nextAtMs = now + PAUSE_MS;
     this.#turns.onAnswer(peer, from, isUseful, now);
     this.#spans.set(peer, spanAfter(body, isUseful));
     if (!isUseful) return false;
