@@ -40,6 +40,26 @@ test('F7: an answer to an earlier request does not end the pause', () => {
   expect(pacer.isPaused(1_799, idOf(1), VOTERS)).toBe(true);
 });
 
+test.for([
+  { bytes: LARGE / 2 - 1, isPaused: true },
+  { bytes: LARGE / 2, isPaused: false },
+])('F7: a fast answer shortens a pause only if it has half the size: %o', ({ bytes, isPaused }) => {
+  const pacer = pacerAfter(400);
+  pacer.onRequest(idOf(3), 1, 1_000);
+  pacer.onAnswer(idOf(3), 1, bytes, 1_010);
+  expect(pacer.isPaused(1_799, idOf(1), VOTERS)).toBe(isPaused);
+  pacer.onRequest(idOf(2), 2, 1_800);
+  pacer.onAnswer(idOf(2), 2, LARGE, 2_200);
+  expect(pacer.isPaused(2_999, idOf(1), VOTERS)).toBe(isPaused);
+});
+
+test("F6: a leader cannot pause the fetches by an answer that is larger than all others' answers", () => {
+  const pacer = pacerAfter(10, 40_000);
+  pacer.onRequest(idOf(1), 2, 1_000);
+  pacer.onAnswer(idOf(1), 2, LARGE, 2_000);
+  expect(pacer.isPaused(2_020, idOf(1), VOTERS)).toBe(false);
+});
+
 test('F6: neither slow nor unrequested answers of one peer lengthen the pause', () => {
   const pacer = pacerAfter(10);
   pacer.onRequest(idOf(3), 1, 1_000);

@@ -79,13 +79,13 @@ test.for<Partial<SimCatchUpPlan>>([
   await expect(catchUp({ ...far, ...changes })).resolves.toBeDefined();
 });
 
-test.for([16801036, 16801056])(
-  'F1: a node whose gap closes and opens again does not fill its link with copies: seed %i',
-  async (seed) => {
-    const fixed = { ...NO_PLAN_OVERRIDES, mode: { name: 'catch-up' } } as const;
-    await expect(runSeed(seed, NODE_RUNTIME, fixed)).resolves.toBeDefined();
-  },
-);
+test.for([
+  { seed: 16801036, when: 'its gap closes and opens again' },
+  { seed: 17101071, when: 'a faulty peer sends small answers' },
+])('F1, F7: a node does not fill its link with copies if $when', async ({ seed }) => {
+  const fixed = { ...NO_PLAN_OVERRIDES, mode: { name: 'catch-up' } } as const;
+  await expect(runSeed(seed, NODE_RUNTIME, fixed)).resolves.toBeDefined();
+});
 
 test('a catch-up seed fails if the node stays behind, or at an election', async () => {
   const light = { loadPercent: 2, stateBytes: 1 };
