@@ -106,7 +106,13 @@ export function onFetchedEntries(
 ): void {
   const f = s.fetching;
   if (!f.asked.has(from)) return;
-  f.pacer.onAnswer(from, untrimmed.from, untrimmed.bytes, s.now.monotonicMs);
+  f.pacer.onAnswer(
+    from,
+    untrimmed.from,
+    untrimmed.bytes,
+    s.now.monotonicMs,
+    s.configuration.voters,
+  );
   const isAnswer = f.turns?.isAwaited(from, untrimmed.from) === true;
   const leader = leaderOf(s, body);
   const proofs = proofsOf(s, body);

@@ -15,19 +15,11 @@ const STREAM_TIMEOUT_MS = 3_000;
 /** The time of a smaller answer shows the distance, not a full link. */
 const ANSWER_BYTES_MIN = 32_768;
 
-interface Pause {
-  readonly untilMs: number;
-  /** The size of the answer that began the pause. */
-  readonly bytes: number;
-  /** The peers that were compared, of which the fastest has set the pause. */
-  readonly timed: readonly NodeId[];
-}
-
 export class FetchPacer {
   /** The last request to each peer: the first index that it asks for, and its time. */
   readonly #asked = new Map<NodeId, { readonly from: number; readonly atMs: number }>();
   readonly #answers = new Map<NodeId, { readonly bytes: number; readonly ms: number }>();
-  #pause: Pause = { untilMs: -Infinity, bytes: 0, timed: [] };
+  #pausedUntilMs = -Infinity;
   #streamsUntilMs = -Infinity;
 
   get sizes(): Readonly<Record<'peers', number>> {
@@ -36,8 +28,8 @@ export class FetchPacer {
 
   /** F6: either the leader must be honest, so that it withholds nothing, or one of the timed peers. */
   isPaused(nowMs: number, leader: NodeId, voters: readonly NodeId[]): boolean {
-    if (nowMs >= Math.min(this.#pause.untilMs, this.#streamsUntilMs)) return false;
-    return isBlockingSet(voters, new Set([leader, ...this.#pause.timed]));
+    if (nowMs >= Math.min(this.#pausedUntilMs, this.#streamsUntilMs)) return false;
+    return isBlockingSet(voters, new Set([leader, ...this.#answers.keys()]));
   }
 
   /** Entries of the leader have arrived without a gap. */
@@ -54,18 +46,25 @@ export class FetchPacer {
   }
 
   /**
-   * The fastest peer sets the pause, so that no faulty one can lengthen it. Two kinds of answers would seem fast, and end
-   * all pauses, so they do not count: one of less than half the size, and one to an earlier request.
+   * The fastest peer sets the pause, so that no faulty one can lengthen it. An answer to an earlier request is not timed,
+   * because it would seem fast, and end all pauses.
    */
-  onAnswer(peer: NodeId, from: number, bytes: number, nowMs: number): void {
+  onAnswer(
+    peer: NodeId,
+    from: number,
+    bytes: number,
+    nowMs: number,
+    voters: readonly NodeId[],
+  ): void {
     const asked = this.#asked.get(peer);
     if (asked?.from !== from) return;
     this.#asked.delete(peer);
     if (bytes < ANSWER_BYTES_MIN) return;
     this.#answers.set(peer, { bytes, ms: nowMs - asked.atMs });
-    if (nowMs < this.#pause.untilMs && 2 * bytes < this.#pause.bytes) return;
-    const similar = [...this.#answers].filter(([, answer]) => 2 * answer.bytes >= bytes);
-    const pauseMs = Math.min(PAUSE_FACTOR * minOf(similar.map(([, { ms }]) => ms)), PAUSE_MS_MAX);
-    this.#pause = { untilMs: nowMs + pauseMs, bytes, timed: similar.map(([id]) => id) };
+    // Much smaller answers are faster on any link. They count only as long as all the others may come from faulty peers.
+    const similar = new Map([...this.#answers].filter(([, answer]) => 2 * answer.bytes >= bytes));
+    const compared = isBlockingSet(voters, new Set(similar.keys())) ? similar : this.#answers;
+    const pauseMs = PAUSE_FACTOR * minOf([...compared.values()].map(({ ms }) => ms));
+    this.#pausedUntilMs = nowMs + Math.min(pauseMs, PAUSE_MS_MAX);
   }
 }

@@ -12,7 +12,7 @@ function pacerAfter(answerMs: number, bytes = LARGE): FetchPacer {
   const pacer = new FetchPacer();
   for (const peer of VOTERS.slice(0, 2)) {
     pacer.onRequest(peer, 1, 1_000 - answerMs);
-    pacer.onAnswer(peer, 1, bytes, 1_000);
+    pacer.onAnswer(peer, 1, bytes, 1_000, VOTERS);
   }
   pacer.onStreamed(1_000);
   return pacer;
@@ -36,35 +36,40 @@ test("F7: a pause ends when the leader's entries stop, or have a gap", () => {
 test('F7: an answer to an earlier request does not end the pause', () => {
   const pacer = pacerAfter(400);
   pacer.onRequest(idOf(1), 50, 1_000);
-  pacer.onAnswer(idOf(1), 1, LARGE, 1_001);
+  pacer.onAnswer(idOf(1), 1, LARGE, 1_001, VOTERS);
   expect(pacer.isPaused(1_799, idOf(1), VOTERS)).toBe(true);
 });
 
 test.for([
   { bytes: LARGE / 2 - 1, isPaused: true },
   { bytes: LARGE / 2, isPaused: false },
-])('F7: a fast answer shortens a pause only if it has half the size: %o', ({ bytes, isPaused }) => {
-  const pacer = pacerAfter(400);
-  pacer.onRequest(idOf(3), 1, 1_000);
-  pacer.onAnswer(idOf(3), 1, bytes, 1_010);
-  expect(pacer.isPaused(1_799, idOf(1), VOTERS)).toBe(isPaused);
-  pacer.onRequest(idOf(2), 2, 1_800);
-  pacer.onAnswer(idOf(2), 2, LARGE, 2_200);
-  expect(pacer.isPaused(2_999, idOf(1), VOTERS)).toBe(isPaused);
-});
+])(
+  'F7: a fast answer shortens later pauses only if it has half the size: %o',
+  ({ bytes, isPaused }) => {
+    const pacer = pacerAfter(400);
+    pacer.onRequest(idOf(3), 1, 1_800);
+    pacer.onAnswer(idOf(3), 1, bytes, 1_810, VOTERS);
+    pacer.onRequest(idOf(2), 2, 1_900);
+    pacer.onAnswer(idOf(2), 2, LARGE, 2_300, VOTERS);
+    expect(pacer.isPaused(3_099, idOf(1), VOTERS)).toBe(isPaused);
+  },
+);
 
-test("F6: a leader cannot pause the fetches by an answer that is larger than all others' answers", () => {
-  const pacer = pacerAfter(10, 40_000);
-  pacer.onRequest(idOf(1), 2, 1_000);
-  pacer.onAnswer(idOf(1), 2, LARGE, 2_000);
-  expect(pacer.isPaused(2_020, idOf(1), VOTERS)).toBe(false);
-});
+test.for([1, 3])(
+  'F6: n%i cannot lengthen the pause by an answer that is larger than all others',
+  (peer) => {
+    const pacer = pacerAfter(10, 40_000);
+    pacer.onRequest(idOf(peer), 2, 1_000);
+    pacer.onAnswer(idOf(peer), 2, LARGE, 2_000, VOTERS);
+    expect(pacer.isPaused(2_020, idOf(1), VOTERS)).toBe(false);
+  },
+);
 
 test('F6: neither slow nor unrequested answers of one peer lengthen the pause', () => {
   const pacer = pacerAfter(10);
   pacer.onRequest(idOf(3), 1, 1_000);
-  pacer.onAnswer(idOf(3), 1, LARGE, 2_000);
-  pacer.onAnswer(idOf(3), 1, LARGE, 2_019);
+  pacer.onAnswer(idOf(3), 1, LARGE, 2_000, VOTERS);
+  pacer.onAnswer(idOf(3), 1, LARGE, 2_019, VOTERS);
   expect(pacer.isPaused(2_020, idOf(1), VOTERS)).toBe(false);
 });
 
