@@ -6,6 +6,9 @@ import { AnswerTimer } from './answer-timer.ts';
 import { backoffMs, type Backoff } from './backoff.ts';
 import { maxOf, minOf } from './collections.ts';
 
+/** F1: for how long the times of a peer outlast a complete fetch, counted from its last request or answer. */
+const FORGET_AFTER_MS = 10_000;
+
 class PeerRequests {
   /** Requests are identified by the first index that they ask for. */
   readonly timer: AnswerTimer<number> = new AnswerTimer();
@@ -13,6 +16,7 @@ class PeerRequests {
   pending: { readonly from: number; readonly atMs: number } | null = null;
   /** The number of the peer's last turn; 0 if it has had none. */
   lastTurn = 0;
+  usedAtMs = -Infinity;
 }
 
 export class PeerTurns<Peer> {
@@ -90,6 +94,7 @@ export class PeerTurns<Peer> {
     }
     this.#askedAtMs = nowMs;
     requests.pending = { from, atMs: nowMs };
+    requests.usedAtMs = nowMs;
     requests.timer.onRequest(from, nowMs);
   }
 
@@ -98,12 +103,24 @@ export class PeerTurns<Peer> {
     const requests = this.#of(peer);
     const isAwaited = this.isAwaited(peer, from);
     requests.timer.onAnswer(from, nowMs);
+    requests.usedAtMs = nowMs;
     if (requests.pending?.from === from) requests.pending = null;
     if (!isAwaited) return;
     if (!isUseful) return this.fail();
     this.#failures = 0;
     this.#askedAtMs = null;
     this.#lastUseful = peer;
+  }
+
+  /**
+   * Nothing is missing. On a full link, the next gap opens while answers are still on their way, so recent times and
+   * requests remain. Older ones and the backoff end, because a faulty leader could use them to delay later fetches.
+   */
+  onComplete(nowMs: number): void {
+    this.#turn = null;
+    this.#failures = 0;
+    for (const [peer, { usedAtMs }] of this.#peers)
+      if (nowMs - usedAtMs >= FORGET_AFTER_MS) this.#peers.delete(peer);
   }
 
   /** Gives up the request in flight, and ends the turn. */

@@ -17,11 +17,6 @@ import { designatedLeader } from './term.ts';
 
 /** F1: the shortest and the longest timeout of a fetch while no peer answers, in heartbeat intervals. */
 const TIMEOUT_HEARTBEATS = { min: 2, max: 16 } as const;
-/**
- * F1: a node keeps its timeouts and open requests until nothing has been missing for this long. On a full link, a gap
- * closes and opens again while answers are on their way, and a new start would fetch copies of them.
- */
-const FORGET_AFTER_MS = 10_000;
 
 /** A known position whose entries are missing. */
 export interface FetchTarget {
@@ -122,11 +117,9 @@ export function fetchMissingEntries(s: TangaroaState): void {
   const targets = fetchTargets(s);
   if (targets.length === 0) {
     f.starts.clear();
-    f.completeSinceMs ??= nowMs;
-    if (nowMs - f.completeSinceMs >= FORGET_AFTER_MS) f.turns = null;
+    f.turns?.onComplete(nowMs);
     return;
   }
-  f.completeSinceMs = null;
   const { heartbeatIntervalMs } = s.configuration.parameters;
   f.turns ??= new PeerTurns({
     minMs: TIMEOUT_HEARTBEATS.min * heartbeatIntervalMs,

@@ -123,7 +123,7 @@ test.for([
   { quietMs: 6_000, fetches: 1 },
   { quietMs: 10_000, fetches: 3 },
 ])(
-  'F1: a node remembers slow answers for ten seconds without a gap: %o',
+  'F1: a node remembers slow answers for ten seconds after its gap has closed: %o',
   ({ quietMs, fetches }) => {
     const p = new ScriptedPeers(4);
     const entries = p.chain(1, 6);
@@ -137,6 +137,34 @@ test.for([
     p.forget();
     p.serving(1_000, () => null, keepLeading(second));
     expect(p.sent('fetch-entries')).toHaveLength(fetches);
+  },
+);
+
+test.for([false, true])(
+  'F1, F6: a leader that ignores fetches, and then closes each gap, does not lengthen later timeouts; slow answers before: %s',
+  (wasSlow) => {
+    const p = new ScriptedPeers(4);
+    let entries = p.chain(1, 1);
+    // A voter accepts only entries with a recent timestamp.
+    const nextEntry = (): Entry => (entries = p.above(entries, entries.length + 1)).at(-1)!;
+    const lead = (head: Entry) => (ms: number) => ms % 100 === 0 && p.heartbeats(head);
+    const answerWith = (head: Entry, lateMs: number) => ({
+      entries,
+      leader: p.append(1, 1, [head]).signed,
+      lateMs,
+    });
+    const first = nextEntry();
+    p.serving(3_000, () => answerWith(first, wasSlow ? 2_000 : 0), lead(first));
+    for (let gap = 0; gap < 3; gap++) {
+      const entry = nextEntry();
+      p.heartbeats(entry);
+      p.tick();
+      p.appends([entry]);
+      p.serving(5_000, () => null, lead(entry));
+    }
+    const head = nextEntry();
+    p.serving(400, (peer) => (peer === 'n1' ? null : answerWith(head, 0)), lead(head));
+    expect(p.status.accepted.hash).toBe(head.hash);
   },
 );
 
