@@ -24,10 +24,14 @@ import type { Epoch } from '../../src/consensus/model/ids.ts';
 import { encodeLogRecord } from '../../src/storage/log-records.ts';
 import { nextConfiguration, signedChange, signedContent, signedReady } from '../support/changes.ts';
 
-test('M1, B3: generated messages do no harm in a restored cluster', async () => {
-  const reached = await runEpisode({ seed: 7, setting: 'restored' });
-  expect(reached.size).toBeGreaterThan(ALL_KINDS.length / 2);
-});
+// About one episode in six misses a broken B3, and each change of a node's timing draws the episodes again.
+test.for([7, 8, 9])(
+  'M1, B3: generated messages do no harm in a restored cluster: seed %i',
+  async (seed) => {
+    const reached = await runEpisode({ seed, setting: 'restored' });
+    expect(reached.size).toBeGreaterThan(ALL_KINDS.length / 2);
+  },
+);
 
 test(
   'M1: every kind reaches a node, and does no harm in any setting',
