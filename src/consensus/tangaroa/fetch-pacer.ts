@@ -61,7 +61,7 @@ export class FetchPacer {
     this.#asked.delete(peer);
     if (bytes < ANSWER_BYTES_MIN) return;
     this.#answers.set(peer, { bytes, ms: nowMs - asked.atMs });
-    // Much smaller answers are faster on any link. They count only as long as all the others may come from faulty peers.
+    // Much smaller answers are faster on any link. They are ignored once f+1 voters have sent one of at least half this size.
     const similar = new Map([...this.#answers].filter(([, answer]) => 2 * answer.bytes >= bytes));
     const compared = isBlockingSet(voters, new Set(similar.keys())) ? similar : this.#answers;
     const pauseMs = PAUSE_FACTOR * minOf([...compared.values()].map(({ ms }) => ms));
