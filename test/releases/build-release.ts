@@ -16,6 +16,7 @@ const COMMITS = {
   '0.10.0': '109e95c9add310e1ac2f35c1d285b91a7a1d3b84',
   '0.11.0': 'f4cfda34a7c31fe036ce0a7448dca9c27315cd34',
   '0.12.0': '1e9134de12321ae01203d8ae7efe53b77fccd433',
+  '0.13.0': 'e30c723277983ad3c3fb261cda1e0b93bd47e2fd',
 };
 
 /** scripts/test.mjs withholds these certificates from all other processes. */
