@@ -8,6 +8,7 @@ import { ownClientDeps, readOwnClientOptions } from '../network/cluster-director
 import { CredentialsReader } from '../network/tls/credentials.ts';
 import { createClientTlsReloader, type ClientTlsReloader } from '../network/tls/renewal.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
+import { openSealer } from '../storage/sealing-files.ts';
 import type { NodeComponents } from './node-components.ts';
 
 /** Reading the options also verifies all epochs. A renewed certificate overlaps the old one by 45 days. */
@@ -43,7 +44,7 @@ export class OwnClients {
     ));
     if (!this.#isStopped)
       this.#stopReloading ??= this.#clock.every(RELOAD_MS, () => void reloader.renew());
-    return new TangaroaClient(options, reloader.deps);
+    return new TangaroaClient({ ...options, sealer: openSealer(data.path) }, reloader.deps);
   }
 
   stop(): void {
