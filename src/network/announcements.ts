@@ -3,6 +3,7 @@
  * (L5), and the rest travels in a signed frame (M7). Earlier releases use unsolicited pongs (RFC 6455, 5.5.3) instead.
  */
 import { equalBytes } from '../base/bytes.ts';
+import type { NodeId, PublicKey } from '../consensus/model/ids.ts';
 import type { PeerFeature } from '../replica/ports.ts';
 import type { Announcement } from '../wire/link-frame.ts';
 
@@ -39,6 +40,14 @@ export interface PeerAnnouncement {
   readonly features?: readonly PeerFeature[];
   readonly timeMs?: number;
   readonly adminPort?: number;
+  readonly machine?: string;
+}
+
+/** A10: the name of this node's state machine, and the listener for those of its peers. */
+export interface MachineNameExchange {
+  readonly own: string;
+  /** `key` has signed the handshake of the link. */
+  readonly onPeer: (id: NodeId, key: PublicKey, name: string) => void;
 }
 
 export function encodePongs({ timeMs, adminPort }: Announcement): readonly Uint8Array[] {

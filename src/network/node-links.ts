@@ -21,7 +21,7 @@ import type {
 } from '../replica/ports.ts';
 import { WORK_COST_US } from '../replica/work.ts';
 import type { Address } from './address.ts';
-import type { PeerAnnouncement } from './announcements.ts';
+import type { MachineNameExchange, PeerAnnouncement } from './announcements.ts';
 import { ClientLinks } from './client-links.ts';
 import { CLOSE_CODES, type Connection, type KeepaliveOptions } from './connection.ts';
 import {
@@ -90,6 +90,8 @@ export class NodeLinks implements Links {
   #sweptMs = 0;
   /** The admin port that this node announces to its peers; null for none. */
   adminPort: number | null = null;
+  /** Null if the node announces no state machine. */
+  machineNames: MachineNameExchange | null = null;
   /** N1: returns the log's time, which is the timestamp that the log has reached. */
   readLogTime: () => number = () => 0;
   /** L2: called when a limit on connections refuses one. */
@@ -353,7 +355,10 @@ export class NodeLinks implements Links {
         if (this.#options.epochs.isLatestKey(id, key)) this.#handlers?.peerFrame(id, bytes);
         else connection.close(CLOSE_CODES.policy, describeReplacedKey(id));
       },
-      announced: (announced) => this.#onAnnounced(id, peer, announced),
+      announced: (announced) =>
+        announced.machine === undefined
+          ? this.#onAnnounced(id, peer, announced)
+          : this.machineNames?.onPeer(id, key, announced.machine),
       charge: (us) => this.#handlers?.charge('peer', id, us),
       malformed,
     });
@@ -375,6 +380,7 @@ export class NodeLinks implements Links {
     };
     peer.knows = new Set(traffic.features);
     peer.adminPort = undefined;
+    if (this.machineNames !== null) traffic.announceMachine(this.machineNames.own);
     this.#announce(peer);
     older?.terminate('replaced by a newer link');
     this.#deps.log('info', 'peer-up', `linked to ${id}`, { peer: id, remote: connection.remote });

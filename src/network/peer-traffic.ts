@@ -28,6 +28,7 @@ export class PeerTraffic {
   /** Null on a link of version 0. */
   readonly #link: SignedLink | null;
   readonly #handlers: PeerTrafficHandlers;
+  #hasReceivedEnvelope = false;
 
   constructor(connection: Connection, link: SignedLink | null, handlers: PeerTrafficHandlers) {
     this.#connection = connection;
@@ -51,6 +52,15 @@ export class PeerTraffic {
     else for (const payload of encodePongs(own)) this.#connection.pong(payload);
   }
 
+  /** A10: call this before anything else is sent. An earlier release would close the link on this frame. */
+  announceMachine(name: string): void {
+    if (this.#namesMachines) this.send(encodeAnnouncement({ kind: 'machine', name }));
+  }
+
+  get #namesMachines(): boolean {
+    return (this.#connection.session?.linkVersion ?? 0) >= 2;
+  }
+
   /** The network can forge pongs, so they announce nothing for a peer that can sign. */
   onPong(payload: Uint8Array): void {
     if (this.#link === null) this.#handlers.announced(decodePong(payload));
@@ -64,9 +74,13 @@ export class PeerTraffic {
     if (opened.type === 'replayed') return;
     if (isLinkFrame(bytes)) charge(WORK_COST_US.signature);
     if (opened.type === 'invalid') return malformed(opened.reason);
+    const isFirstEnvelope = !this.#hasReceivedEnvelope;
+    this.#hasReceivedEnvelope ||= isLinkFrame(bytes);
     if (!isAnnouncement(opened.frame)) return frame(opened.frame);
     const decoded = decodeAnnouncement(opened.frame);
-    if (decoded.ok) announced(decoded.value);
-    else malformed(`malformed frame: ${decoded.reason}`);
+    if (!decoded.ok) malformed(`malformed frame: ${decoded.reason}`);
+    else if (decoded.value.kind === 'announcement') announced(decoded.value);
+    else if (isFirstEnvelope && this.#namesMachines) announced({ machine: decoded.value.name });
+    else malformed('only the first signed frame of link version 2 names a state machine');
   }
 }

@@ -14,6 +14,7 @@ import type { RawMachine } from '../machine/raw.ts';
 import type { WireContext } from '../wire/context.ts';
 import { findLoopbackName } from '../network/loopback-name.ts';
 import { formatAddress, ListenError } from '../network/address.ts';
+import { compareMachineNames } from './machine/other-machine.ts';
 import { linkKeyOf } from './membership.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { openNodeFiles, type NodeFilesDeps } from './startup/node-files.ts';
@@ -119,6 +120,11 @@ export async function openNodeComponents(
       sizes: data.genesis.document.protocol === 'raft' ? null : DEFAULT_SNAPSHOT_SIZES,
       threadTimes: measureThreadTimes,
     });
+    const { epochs } = files.loaded;
+    const comparison = { data, started: epochs.configuration, knownEpochs, host };
+    // A10: the genesis document names the etcd service, so no node can run another state machine.
+    if (data.genesis.document.service !== 'etcd')
+      links.machineNames = compareMachineNames(options.machine.name, comparison);
     await links.checkCertificates();
     await links.start(host).catch(explainListenError(options.listen === undefined));
     await startHost(host, deps.stop);
@@ -130,7 +136,6 @@ export async function openNodeComponents(
     void findLoopbackName(links.address).then((found) => {
       if (found !== null) log('warn', 'loopback-name', `${found.text}: ${found.advice}`);
     });
-    const { epochs } = files.loaded;
     const monitors = { disk, watchdog, progress, serveAt, useClient, setMaintains };
     return { data, epochs, knownEpochs, context, machine, host, links, tls, ...monitors };
   } catch (error) {

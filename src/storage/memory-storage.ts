@@ -88,6 +88,7 @@ export async function openInMemoryStorage(store: MemoryStore): Promise<NodeStora
     damage: { log: null, state: null },
     forgetDamage: () => Promise.resolve(),
     saveEpochs: () => Promise.resolve(),
+    reassign: () => state.clear(),
     retire: () => Promise.resolve(),
     close,
     [Symbol.asyncDispose]: close,

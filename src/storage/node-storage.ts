@@ -36,6 +36,8 @@ export interface NodeStorage extends AsyncDisposable {
   forgetDamage(): Promise<void>;
   /** Saves the epoch proofs outside the log, for commands that read the data directory without running the node. */
   saveEpochs(proofs: readonly EpochProof[]): Promise<void>;
+  /** A10: gives the data to another state machine, which rebuilds the state. The node must have stopped. */
+  reassign(machine: string): Promise<void>;
   /** G8: erases the keys, so that nobody can sign with them later, and stores why the node cannot start again. */
   retire(reason: string): Promise<void>;
   /** Closes everything, and releases the lock. */

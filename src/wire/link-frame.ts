@@ -1,10 +1,21 @@
 /**
- * M7: the envelope in which a node signs a frame for one link, and the announcement, which travels only in such an
+ * M7: the envelope in which a node signs a frame for one link, and the announcements, which travel only in such an
  * envelope.
  */
 import type { DecodeResult } from '../base/binary.ts';
-import { constant, restBytes, struct, u16, u53, union, type Codec } from '../base/codec.ts';
+import {
+  constant,
+  restBytes,
+  struct,
+  u16,
+  u53,
+  union,
+  text,
+  withDecodeCheck,
+  type Codec,
+} from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { isMachineName } from '../base/text.ts';
 import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { SignedOf } from '../consensus/model/statement.ts';
 import type { ClientWireContext } from './context.ts';
@@ -28,7 +39,20 @@ export interface Announcement {
   readonly adminPort: number;
 }
 
-const ANNOUNCEMENT_CODE = 35;
+/** A10: the first signed frame on a link of version 2. */
+export interface MachineAnnouncement {
+  readonly kind: 'machine';
+  readonly name: string;
+}
+
+type AnyAnnouncement = Announcement | MachineAnnouncement;
+
+const ANNOUNCEMENT_CODE = { announcement: 35, machine: 36 } as const;
+
+/** The receiver may print this name, and write it into a file. */
+const machineName: Codec<string> = withDecodeCheck(text(), (name) =>
+  isMachineName(name) ? null : 'invalid name of a state machine',
+);
 
 const linkFrames: Codec<LinkFrame, ClientWireContext> = union(
   'kind',
@@ -44,10 +68,13 @@ const linkFrames: Codec<LinkFrame, ClientWireContext> = union(
   'unknown envelope type',
 );
 
-const announcements: Codec<Announcement> = union(
+const announcements: Codec<AnyAnnouncement> = union(
   'kind',
-  { announcement: ANNOUNCEMENT_CODE },
-  { announcement: struct({ kind: constant('announcement'), timeMs: u53, adminPort: u16 }) },
+  ANNOUNCEMENT_CODE,
+  {
+    announcement: struct({ kind: constant('announcement'), timeMs: u53, adminPort: u16 }),
+    machine: struct({ kind: constant('machine'), name: machineName }),
+  },
   'unknown announcement type',
 );
 
@@ -78,13 +105,13 @@ export function decodeLinkFrame(
 }
 
 export function isAnnouncement(frame: Uint8Array): boolean {
-  return frame[1] === ANNOUNCEMENT_CODE;
+  return frame[1] === ANNOUNCEMENT_CODE.announcement || frame[1] === ANNOUNCEMENT_CODE.machine;
 }
 
-export function encodeAnnouncement(announcement: Announcement): Uint8Array {
+export function encodeAnnouncement(announcement: AnyAnnouncement): Uint8Array {
   return encodeFrame(announcements, announcement);
 }
 
-export function decodeAnnouncement(frame: Uint8Array): DecodeResult<Announcement> {
+export function decodeAnnouncement(frame: Uint8Array): DecodeResult<AnyAnnouncement> {
   return decodeFrame(announcements, frame, null);
 }

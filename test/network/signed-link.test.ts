@@ -50,7 +50,7 @@ function endOf(
 }
 
 describe('M7: an envelope', () => {
-  it.each([25, 26, 27, 29, 30, 31, 32, 35, STATEMENT_CODE['fetch-entries']])(
+  it.each([25, 26, 27, 29, 30, 31, 32, 35, 36, STATEMENT_CODE['fetch-entries']])(
     'M7: is put around a frame of type %i, which is refused without one',
     (code) => {
       const frame = Uint8Array.of(1, code, 7);
@@ -199,6 +199,56 @@ describe('M7: the links of a node', () => {
     await flush();
     expect(node.links.adminPortOf(alpha)).toBe(2);
     expect(node.peerFrames).toEqual([{ from: alpha, bytes: WANT_PART }]);
+  });
+
+  describe('A10: the name of a state machine', () => {
+    const named = (name: string) => encodeAnnouncement({ kind: 'machine', name });
+    async function listen(linkVersion: number) {
+      const node = await stage.node(beta, LOOPBACK, new SteppedClock());
+      const heard: unknown[] = [];
+      node.links.machineNames = { own: 'own-1', onPeer: (...all) => void heard.push(all) };
+      return { heard, ...(await connect(node, linkVersion)) };
+    }
+    const fromAlpha = (name: string) => [alpha, memberOf(alpha).publicKey, name];
+
+    it.each([
+      [1, announcement(0)],
+      [2, { kind: 'machine', name: 'own-1' }],
+      [3, { kind: 'machine', name: 'own-1' }],
+    ])('A10: the first signed frame for link version %i is %o', async (linkVersion, value) => {
+      const { end, link } = await listen(linkVersion);
+      await until(() => end.envelopes.length > 0);
+      const opened = link.open(end.envelopes[0]!);
+      const decoded = opened.type === 'accepted' && decodeAnnouncement(opened.frame);
+      expect(decoded).toEqual({ ok: true, value });
+    });
+
+    it.each(['key-value', 'x'.repeat(64)])('A10: %s counts once', async (name) => {
+      const { heard, end, link, flush } = await listen(2);
+      const sent = link.wrap(named(name));
+      end.send(sent);
+      end.send(sent);
+      await flush();
+      expect(heard).toEqual([fromAlpha(name)]);
+    });
+
+    it.each([
+      ['on a link of version 1', 1, [], []],
+      ['after another signed frame', 2, [WANT_PART], []],
+      ['after another name', 2, [named('first')], [fromAlpha('first')]],
+    ])('A10: closes the link %s', async (_, linkVersion, before, counted) => {
+      const { heard, end, link } = await listen(linkVersion);
+      for (const frame of [...before, named('late')]) end.send(link.wrap(frame));
+      expect((await end.closed).reason).toContain('only the first signed frame');
+      expect(heard).toEqual(counted);
+    });
+
+    it.each(['', 'x'.repeat(65), 'a\n', 'a b', '../a', 'ä'])('A10: %j is refused', async (name) => {
+      const { heard, end, link } = await listen(2);
+      end.send(link.wrap(named(name)));
+      expect((await end.closed).reason).toContain('invalid name of a state machine');
+      expect(heard).toEqual([]);
+    });
   });
 
   it('L5: take features from the handshake, and from pongs only after a downgrade to 0.6.0', async () => {

@@ -19,6 +19,8 @@ const COMMITS = {
   '0.13.0': 'e30c723277983ad3c3fb261cda1e0b93bd47e2fd',
 };
 
+export const EARLIER_VERSIONS = Object.keys(COMMITS) as readonly (keyof typeof COMMITS)[];
+
 /** scripts/test.mjs withholds these certificates from all other processes. */
 const EXTRA_CA_CERTS = process.env['TANGAROA_TEST_EXTRA_CA_CERTS'];
 const INSTALL_ENV = EXTRA_CA_CERTS ? { NODE_EXTRA_CA_CERTS: EXTRA_CA_CERTS } : {};

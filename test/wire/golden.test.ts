@@ -8,6 +8,7 @@ import type { LogIndex, NodeId } from '../../src/consensus/model/ids.ts';
 import { signingBytes, writeStatement } from '../../src/consensus/model/signing.ts';
 import type { Statement } from '../../src/consensus/model/statement.ts';
 import { encodeHandshake } from '../../src/wire/handshake.ts';
+import { encodeAnnouncement } from '../../src/wire/link-frame.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
 import { encodeAcceptedRecord, encodeEntryRecord } from '../../src/wire/record.ts';
 import { context } from '../../scripts/lib/fixtures/arbitraries.ts';
@@ -228,6 +229,10 @@ test('L1: the frames of the handshake', () => {
     `"011200c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c1c100066e6f64652d3101010101010101010101010101010101010101010101010101010101010101010000000000000001"`,
   );
   expect(toHex(encodeHandshake(reject))).toMatchInlineSnapshot(`"00120405077370c3a4746572"`);
+});
+
+test('A10: the name of a state machine', () => {
+  expect(toHex(encodeAnnouncement({ kind: 'machine', name: 'a-1' }))).toBe('012403612d31');
 });
 
 test('D1: the records of an entry and of an accepted position', () => {

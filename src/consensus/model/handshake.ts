@@ -35,8 +35,9 @@ export const LINK_NONCE_BYTES = 32;
  *
  * - 0: releases up to 0.6.0, whose nonces are all random.
  * - 1: release 0.7.0.
+ * - 2: release 0.14.0, in which a node names its state machine (A10).
  */
-export const LINK_VERSION = 1;
+export const LINK_VERSION = 2;
 
 /** What the signatures of a completed handshake prove about its link, apart from the other end's identity. */
 export interface LinkSession {
