@@ -98,9 +98,11 @@ test("the changelog's steps repair two voters that 0.13.0 bound wrongly", SLOW, 
     await count();
     await replace(old, id);
     await cluster.spawn(id, undefined, [], earlier.program).ready;
-    await tangaroa('change', 'show', '--wait=2m');
+    await within(right.find((node) => node.id === old)!.stopped, `${old} to leave`, 120_000);
   }
-  await expect(backup()).rejects.toThrow('no quorum has the same state');
+  expect(await cluster.run(['backup', 'backup', '--key=admin', '--timeout=1m'])).toMatchObject({
+    code: 10,
+  });
 
   const { text } = BLOCKS.find(
     (block) => block.place.includes('CHANGELOG') && block.text.includes('> machine'),
