@@ -22,7 +22,7 @@ export interface PairRound {
   readonly isExpected: boolean;
   /** The reason that names the pair's harm; otherwise all reasons. */
   readonly reasons: readonly string[];
-  /** The lab's own report. */
+  /** The lab's own report. For a mutant, its `again:` lines repeat the mutant's round. */
   readonly output: string;
 }
 
@@ -47,6 +47,12 @@ export function judgePairRound(
   return { verdict: isDoubted ? NOT_JUDGED : verdict, isExpected: false, reasons };
 }
 
+/** The lab's own command would run the real build. */
+export function withMutantCommand(report: string, { attack }: Pick<AttackPair, 'attack'>): string {
+  const command = `npm run mutants -- --attacks --only ${attack} --mutants-only --trace`;
+  return report.replaceAll(/^( *again: ).*$/gmu, `$1${command}`);
+}
+
 /** Ends early, and without an error, when `stop` aborts. */
 export async function runAttackPairs(
   pairs: readonly AttackPair[],
@@ -62,7 +68,8 @@ export async function runAttackPairs(
     const args = [pair.attack, ...ROUND, ...(pair.flags ?? []), '--verbose', '--json', json];
     for (let attempt = 1; !stop.aborted; attempt++) {
       rmSync(json, { force: true });
-      const output = await runLab(isMutant ? build : root, args, stop);
+      const report = await runLab(isMutant ? build : root, args, stop);
+      const output = isMutant ? withMutantCommand(report, pair) : report;
       if (stop.aborted) return;
       const result = readResult(json);
       const judged = result

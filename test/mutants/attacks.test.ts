@@ -6,7 +6,7 @@ import { attackNamed } from '../../scripts/attack/catalogue.ts';
 import type { AttackVerdict } from '../../scripts/attack/result.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
-import { judgePairRound } from '../../scripts/mutants/run-attacks.ts';
+import { judgePairRound, withMutantCommand } from '../../scripts/mutants/run-attacks.ts';
 import { makeAttackResult } from '../attack/reports.ts';
 import { LEADER_ATTACK } from '../attack/rounds.ts';
 
@@ -42,4 +42,12 @@ test.for<[isMutant: boolean, AttackVerdict, reasons: string[], shown: string, is
   const result = { ...makeAttackResult(LEADER_ATTACK, []), verdict, reasons };
   const judged = judgePairRound({ harm: /is lost/u }, isMutant, result);
   expect(judged).toMatchObject({ verdict: shown, isExpected });
+});
+
+test("the report of a mutant's round names no command that runs the real build", () => {
+  const reportWith = (command: string): string =>
+    `censor: broken\n  again: ${command}\n\n1 broken\nagain: ${command}\n`;
+  expect(
+    withMutantCommand(reportWith('npm run attack -- censor --seed 1'), { attack: 'censor' }),
+  ).toBe(reportWith('npm run mutants -- --attacks --only censor --mutants-only --trace'));
 });
