@@ -7,6 +7,7 @@ import {
   ablationRows,
   comparedRows,
   ENCRYPTED_PAIR,
+  ETCD_PAIR,
   LINK_PAIRS,
   PLAIN_PAIR,
   PRODUCT,
@@ -109,13 +110,17 @@ function linksTable(rows: readonly MeasuredRow[]): string {
   });
 }
 
-/** The README's first figures: a latency, two rates, and the range of the throughput beside plain Raft. */
+/** The README's first figures: a latency, two rates, and the ranges of the throughput beside plain Raft and etcd. */
 function headline(rows: readonly MeasuredRow[], cores: number): string {
-  const ratios = subjectMatches(rows, PLAIN_PAIR).flatMap(
-    (match) => rowRatio(match, 'perSecond')?.value ?? [],
-  );
-  if (ratios.length === 0) throw new Error('the result does not compare Tangaroa with plain Raft');
-  const { min, max } = medianAndRange(ratios);
+  const shareOf = (pair: SubjectPair): string => {
+    const ratios = subjectMatches(rows, pair).flatMap(
+      (match) => rowRatio(match, 'perSecond')?.value ?? [],
+    );
+    if (ratios.length === 0)
+      throw new Error(`the result does not compare Tangaroa with ${pair.base}`);
+    const { min, max } = medianAndRange(ratios);
+    return `${describeShare(min)} to ${describeShare(max)}`;
+  };
   const figure = (inFlight: number, clients: number, key: string) =>
     formatFigure(
       rows.find(
@@ -129,7 +134,7 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
   return [
     `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
     `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
-    `Tangaroa reaches ${describeShare(min)} to ${describeShare(max)} of plain Raft's throughput, depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft).`,
+    `Depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft), Tangaroa reaches ${shareOf(PLAIN_PAIR)} of the throughput of our own plain Raft, and ${shareOf(ETCD_PAIR)} of etcd's.`,
   ].join('\n');
 }
 

@@ -24,6 +24,7 @@ const COMPARED = [PLAIN_RAFT, 'etcd:3', 'cometbft:4', PRODUCT];
 /** The tutorial's cluster is encrypted, which makes gets cheaper (L7). */
 export const ENCRYPTED_PAIR: SubjectPair = { base: 'raft-tls:3', other: 'encrypted:4' };
 export const PLAIN_PAIR: SubjectPair = { base: PLAIN_RAFT, other: PRODUCT };
+export const ETCD_PAIR: SubjectPair = { base: 'etcd:3', other: PRODUCT };
 /** Each system on encrypted links, beside itself on plain ones. */
 export const LINK_PAIRS: readonly SubjectPair[] = [
   { base: PLAIN_RAFT, other: ENCRYPTED_PAIR.base },
@@ -38,7 +39,7 @@ const MINUTES = 180;
 
 export const PUBLISHED_PAIRS: readonly SubjectPair[] = [
   PLAIN_PAIR,
-  { base: 'etcd:3', other: PRODUCT },
+  ETCD_PAIR,
   { base: 'cometbft:4', other: PRODUCT },
 ];
 

@@ -65,7 +65,13 @@ function linksTableOf(rates: Record<string, number>, operations: readonly string
   return table.replaceAll(/ \(.*?\)/gu, '').split('\n');
 }
 
-const RATES = { 'raft:3': 800, 'raft-tls:3': 400, 'tangaroa:4': 100, 'encrypted:4': 160 };
+const RATES = {
+  'raft:3': 800,
+  'raft-tls:3': 400,
+  'tangaroa:4': 100,
+  'encrypted:4': 160,
+  'etcd:3': 900,
+};
 
 test('the table of links divides encrypted by plain, and Tangaroa by plain Raft', () => {
   expect(linksTableOf(RATES, ['put', 'mixed']).slice(2)).toEqual(
