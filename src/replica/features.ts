@@ -1,6 +1,6 @@
 /**
- * Finds out whether the peers support a feature that earlier releases lack. Each node announces its features over each
- * link, and a feature that is not announced counts as unsupported.
+ * Finds out whether the peers support a feature that earlier releases lack. A link's version proves them (L5). Before
+ * 0.7.0, nodes announced them, and a feature that such a node does not announce counts as unsupported.
  */
 import type { Configuration, ReleaseGatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
