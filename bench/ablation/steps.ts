@@ -5,11 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { Random } from '../../src/base/random.ts';
-import {
-  makeRaftTrustModel,
-  makeTangaroaTrustModel,
-  type MakeTrust,
-} from '../../src/client/trust.ts';
+import { trustOf, type MakeTrust } from '../../src/client/trust.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import type { Ed25519 } from '../../src/crypto/ed25519.ts';
 import { makeSigner } from '../../src/crypto/sign.ts';
@@ -114,8 +110,8 @@ const tangaroaOneReply: AblationStep['compose'] = (data, ed25519) =>
 
 /** The client signs its requests, and accepts the first reply. */
 const signsOnly: MakeTrust = (options, deps) => ({
-  ...makeRaftTrustModel(options, deps),
-  sign: makeTangaroaTrustModel(options, deps).sign,
+  ...trustOf('raft')(options, deps),
+  sign: trustOf('tangaroa')(options, deps).sign,
 });
 
 export const ABLATION_STEPS: readonly AblationStep[] = [
@@ -124,21 +120,21 @@ export const ABLATION_STEPS: readonly AblationStep[] = [
     name: 'plain Raft',
     genesis: 'raft',
     compose: createReplicaFactory,
-    makeTrust: makeRaftTrustModel,
+    makeTrust: trustOf('raft'),
   },
   {
     id: 'chain',
     name: '+ hash chain',
     genesis: 'tangaroa',
     compose: chainedRaft({}),
-    makeTrust: makeRaftTrustModel,
+    makeTrust: trustOf('raft'),
   },
   {
     id: 'peers',
     name: '+ signatures on peer messages',
     genesis: 'tangaroa',
     compose: chainedRaft({ wrap: signed }),
-    makeTrust: makeRaftTrustModel,
+    makeTrust: trustOf('raft'),
   },
   {
     id: 'clients',
@@ -168,7 +164,7 @@ export const ABLATION_STEPS: readonly AblationStep[] = [
     name: '+ reply verification: Tangaroa',
     genesis: 'tangaroa',
     compose: createReplicaFactory,
-    makeTrust: makeTangaroaTrustModel,
+    makeTrust: trustOf('tangaroa'),
   },
 ];
 

@@ -58,7 +58,7 @@ export interface TrustDeps {
 /** @internal */
 export type MakeTrust = (options: TrustOptions, deps: TrustDeps) => Trust;
 
-function trustOf(protocol: ProtocolName): MakeTrust {
+export function trustOf(protocol: ProtocolName): MakeTrust {
   const verifies = protocol === 'tangaroa';
   return ({ genesis, client, secretKey }, { digest, ed25519 }) => {
     const { clusterId, entry } = genesis;
@@ -73,9 +73,6 @@ function trustOf(protocol: ProtocolName): MakeTrust {
     };
   };
 }
-
-export const makeTangaroaTrustModel: MakeTrust = trustOf('tangaroa');
-export const makeRaftTrustModel: MakeTrust = trustOf('raft');
 
 /** The trust model of the protocol that the genesis document names. */
 export const makeDefaultTrustModel: MakeTrust = (options, deps) =>

@@ -30,10 +30,6 @@ const body = restBytes(limits.requestBytesMax, 'body');
 
 export const CUSTOM_MACHINE_TAG_BYTES = 1;
 
-export function isCustomMachineCommand([code]: Uint8Array): boolean {
-  return code === CUSTOM_MACHINE_OPCODES.command || code === CUSTOM_MACHINE_OPCODES.query;
-}
-
 const framed: Codec<CustomMachineCommand> = union(
   'type',
   CUSTOM_MACHINE_OPCODES,

@@ -1,11 +1,7 @@
 /** Tests the client of a Raft cluster, where nobody signs, and the answer of one node is enough. */
 import { expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import {
-  makeRaftTrustModel,
-  makeTangaroaTrustModel,
-  type MakeTrust,
-} from '../../src/client/trust.ts';
+import { trustOf, type MakeTrust } from '../../src/client/trust.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
 import { decodeReadQuery } from '../../src/wire/read-query.ts';
@@ -140,8 +136,8 @@ test('C2: the client begins above the highest sequence number that any node repo
 test('trust settings are independent: signed requests work with a single unverified reply', async () => {
   const cluster = new FakeCluster();
   const makeTrust: MakeTrust = (options, deps) => ({
-    ...makeRaftTrustModel(options, deps),
-    sign: makeTangaroaTrustModel(options, deps).sign,
+    ...trustOf('raft')(options, deps),
+    sign: trustOf('tangaroa')(options, deps).sign,
   });
   const client = cluster.client({}, { makeTrust });
   for (const node of cluster.nodes) node.forges = true;

@@ -20,9 +20,8 @@ import type {
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type {
   NodeStatement,
-  RequestVoteStatement,
+  StatementOf,
   SuspectStatement,
-  TransferLeadershipStatement,
 } from '../../src/consensus/model/statement.ts';
 import { signedReady } from '../support/changes.ts';
 import {
@@ -95,7 +94,7 @@ describe('S1: a Suspect', () => {
   ]);
 });
 
-type Election = Partial<Omit<RequestVoteStatement, 'kind'>>;
+type Election = Partial<Omit<StatementOf<'request-vote'>, 'kind'>>;
 const asked = { epoch, term: 2 as Term, baseRank: rank, base: position };
 const requestVote = (change: Election = {}, beside: object = {}): PeerMessage => ({
   kind: 'request-vote',
@@ -226,7 +225,7 @@ describe('E3: a Vote or VoteRefusal', () => {
   ]);
 });
 
-const transfer = (change: Partial<TransferLeadershipStatement> = {}): PeerMessage => {
+const transfer = (change: Partial<StatementOf<'transfer-leadership'>> = {}): PeerMessage => {
   const kind = 'transfer-leadership';
   const statement = { kind, epoch, term: 1 as Term, wanted: 2 as Term, ...change } as const;
   return { kind, signed: sign(statement) };

@@ -1,7 +1,7 @@
 /** S1, S4: a leader and faulty clients cannot delay another client for long. Censorship seeds search for more cases. */
 import { expect, test, vi } from 'vitest';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
-import { VoidForwardLimiter } from '../../src/consensus/pool/void-forwards.ts';
+import { VoidForwardLimiter } from '../../src/consensus/pool/pool.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../scripts/sim/simulator/run.ts';
 

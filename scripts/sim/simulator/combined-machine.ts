@@ -2,15 +2,19 @@
  * A state machine that combines the key-value service and the etcd service, for runs with clients of both. The first
  * byte of a command or of a record's key selects the service.
  */
+import { CUSTOM_MACHINE_OPCODES } from '../../../src/base/node-codes.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
 import { RECORD_PREFIX } from '../../../src/etcd/machine/records.ts';
 import type { EtcdFormatVersion } from '../../../src/etcd/machine/transaction-layout.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import type { RecordExpiryLookup } from '../../../src/machine/expiry.ts';
-import { isCustomMachineCommand } from '../../../src/machine/custom-encoding.ts';
 import type { RawContext, RawMachine } from '../../../src/machine/raw.ts';
 
 export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 4;
+
+export function isCustomMachineCommand([code]: Uint8Array): boolean {
+  return code === CUSTOM_MACHINE_OPCODES.command || code === CUSTOM_MACHINE_OPCODES.query;
+}
 
 /** Whether a record's key belongs to the etcd service. Simulated key-value clients never use such keys. */
 function isOfEtcd(key: Uint8Array): boolean {

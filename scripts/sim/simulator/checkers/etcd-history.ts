@@ -7,10 +7,9 @@ import { decodeEtcdCommand, type EtcdCommand } from '../../../../src/etcd/machin
 import {
   decodeCustomMachineCommand,
   decodeCustomMachineResult,
-  isCustomMachineCommand,
 } from '../../../../src/machine/custom-encoding.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
-import { SIM_ETCD_FORMAT_VERSION } from '../combined-machine.ts';
+import { isCustomMachineCommand, SIM_ETCD_FORMAT_VERSION } from '../combined-machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
 import { toComparableJson, EtcdModel, EtcdModelRefusal } from './etcd-model.ts';
 

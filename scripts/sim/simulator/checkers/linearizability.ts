@@ -9,7 +9,7 @@ import type { NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { ClientReply } from '../../../../src/consensus/model/message.ts';
 import { decodeCommand } from '../../../../src/key-value/command.ts';
 import { decodeResult, encodeResult } from '../../../../src/key-value/result.ts';
-import { isCustomMachineCommand } from '../../../../src/machine/custom-encoding.ts';
+import { isCustomMachineCommand } from '../combined-machine.ts';
 import { encodeError } from '../../../../src/machine/error-result.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
