@@ -4,8 +4,9 @@
  */
 import fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { positionOf, type Entry } from '../../src/consensus/model/entry.ts';
+import { createEntry, positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
+import { raftHasher } from '../../src/consensus/raft/entry-hash.ts';
 import { DamageError } from '../../src/storage/log-errors.ts';
 import {
   ACCEPTED_POSITION_RECORD,
@@ -226,6 +227,27 @@ describe('D1: a node finds damage when it starts, and names it', () => {
     await expect(store.readCommitted(6 as LogIndex, tip, 100, 1e9)).rejects.toMatchObject({
       record: 'entry 6',
     });
+  });
+
+  test('plain Raft, which hashes no payloads, reports a damaged request when it reads the committed entry', async () => {
+    const context = { ...LOG_OPTIONS.context, naming: raftHasher };
+    const log: Entry[] = [];
+    for (const { header, payload, content } of entries.slice(0, 4)) {
+      const parent = log.at(-1)?.hash ?? header.parent;
+      log.push(createEntry({ ...header, parent }, payload, content, raftHasher));
+    }
+    const made = memory();
+    const { store } = await openWhole(made, { ...LOG_OPTIONS, context, genesis: log[0]! });
+    await store.write(entryRecords(log.slice(1)));
+    const read = (): Promise<unknown> =>
+      store.readCommitted(3 as LogIndex, positionOf(log[3]!), 100, 1e9);
+    await expect(read()).resolves.toHaveLength(2);
+    const key = entryKey(positionOf(log[2]!));
+    const record = Buffer.from((await made.get(key))!);
+    const { payload } = log[2]!;
+    record[record.indexOf(payload) + payload.length - 1]! ^= 1;
+    await made.put(key, record);
+    await expect(read()).rejects.toMatchObject({ record: 'entry 3' });
   });
 
   test('the message says what to do', () => {
