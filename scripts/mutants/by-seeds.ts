@@ -419,4 +419,12 @@ export const SEED_MUTANTS: readonly Mutant[] = [
     seeds: 1,
     fixed: { mode: { name: 'terms', terms: 3 } },
   },
+  {
+    name: 'early-entries-dropped',
+    rule: 'F7',
+    why: 'a node that catches up under writes receives each entry about once',
+    edits: [['s.leader.early.add(message);', 's.leader.early.dropLowest();']],
+    seeds: 3,
+    fixed: { mode: { name: 'catch-up' } },
+  },
 ];

@@ -4,16 +4,26 @@
  */
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
+import { DEFAULT_SNAPSHOT_SIZES } from '../../../src/replica/snapshots/ports.ts';
+import { isSnapshotFrame } from '../../../src/wire/snapshot.ts';
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
 import { catchUpCheck, catchUpUnderLoad } from '../../../scripts/sim/simulator/catch-up-bound.ts';
+import { NarrowLink } from '../../../scripts/sim/simulator/catch-up/narrow-link.ts';
 import { withCatchUp } from '../../../scripts/sim/simulator/catch-up/plan.ts';
 import { runCatchUp, type CatchUpOutcome } from '../../../scripts/sim/simulator/catch-up/run.ts';
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
 import { NO_PLAN_OVERRIDES, type SimCatchUpPlan } from '../../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../../scripts/sim/simulator/run.ts';
-import { simulatedClientClock } from '../../../scripts/sim/simulator/clients/library.ts';
+import {
+  openClientInSimulator,
+  simulatedClientClock,
+} from '../../../scripts/sim/simulator/clients/library.ts';
 import { sampled } from '../../support/size.ts';
-import { faultlessPlan, FREQUENT_SNAPSHOTS } from '../faultless-cluster.ts';
+import {
+  faultlessPlan,
+  FREQUENT_SNAPSHOTS,
+  reconfigurationPlanWith,
+} from '../faultless-cluster.ts';
 import { LaggingCluster, NO_TRAITORS, type Traitors } from './lagging-cluster.ts';
 
 const USUAL: SimCatchUpPlan = {
@@ -85,6 +95,53 @@ test.for([
 ])('F1, F7: a node does not fill its link with copies if $when', async ({ seed }) => {
   const fixed = { ...NO_PLAN_OVERRIDES, mode: { name: 'catch-up' } } as const;
   await expect(runSeed(seed, NODE_RUNTIME, fixed)).resolves.toBeDefined();
+});
+
+test.for([
+  { seed: 17101081, node: 'standby' },
+  { seed: 17103032, node: 'learner' },
+])(
+  'F7: the bound allows for the copies that a new $node fetches in two epochs',
+  async ({ seed }) => {
+    const fixed = { ...NO_PLAN_OVERRIDES, mode: { name: 'catch-up' } } as const;
+    await expect(runSeed(seed, NODE_RUNTIME, fixed)).resolves.toBeDefined();
+  },
+);
+
+test('K6: one of ten voters gets fewer than three copies of its snapshot over 8 Mbit/s', async () => {
+  const [keys, valueBytes] = [18, 400_000];
+  const snapshots = { ...FREQUENT_SNAPSHOTS, sizes: DEFAULT_SNAPSHOT_SIZES };
+  const plan = { nodes: 10, batchesWait: true, snapshots, changes: reconfigurationPlanWith() };
+  const cluster = await new LaggingCluster('a snapshot', NO_TRAITORS, plan).fallBehind(0);
+  const { world, victim } = cluster;
+  const admin = world.genesis.configuration.clients.findLast(({ role }) => role === 'admin')!;
+  const client = openClientInSimulator(admin.id, world);
+  let [puts, snapshotBytes] = [0, 0];
+  const put = (): void =>
+    void client.put(`key ${puts++ % keys}`, new Uint8Array(valueBytes).fill(puts));
+  for (let key = 0; key < keys; key++) {
+    put();
+    await cluster.run(100);
+  }
+  for (let round = 0; round < 2; round++) {
+    void client.snapshots.order();
+    await cluster.run(1_000);
+    await cluster.write(1);
+    await cluster.run(1_000);
+  }
+  world.network.shaper = new NarrowLink(world, victim.id, {
+    linkBytesPerMs: 1_000,
+    distanceMs: 10,
+    isFair: true,
+  });
+  world.network.tap = (_from, to, frame) => {
+    if (to === victim.id && isSnapshotFrame(frame)) snapshotBytes += frame.length;
+  };
+  simulatedClientClock(world).every(1_000, put);
+  victim.start();
+  const isBack = (): boolean => victim.status.applied >= world.nodes[0]!.status.applied - 2;
+  expect(await cluster.run(60_000, isBack)).toBeLessThan(60_000);
+  expect(Math.floor(snapshotBytes / (keys * valueBytes))).toBeOneOf([1, 2]);
 });
 
 test('a catch-up seed fails if the node stays behind, or at an election', async () => {

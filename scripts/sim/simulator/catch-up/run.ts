@@ -128,11 +128,19 @@ async function causeIncident(
   forbidElections(world, (id) => id === node.id && node.status.term < term);
 }
 
+/**
+ * F7: a new node fetches copies until it has timed its peers. `SLOWDOWN_MAX` covers that up to the epoch that adds the
+ * node. It times them again after a snapshot, and in the epoch that gives it a vote.
+ */
+function countFurtherTimings(plan: SimCatchUpPlan): number {
+  if (!isNewNode(plan)) return 0;
+  const getsVote = plan.absence === 'new learner' || plan.incident === 'crash of another voter';
+  return Number(plan.backupEveryMs !== null) + Number(getsVote);
+}
+
 function catchUpBoundMs(plan: SimCatchUpPlan, voters: number): number {
   const written = writtenBytesPerMs(plan);
-  // F7: a new node that also installs a snapshot times its peers three times, and fetches copies meanwhile.
-  const fetchesCopies = isNewNode(plan) && plan.backupEveryMs !== null;
-  const copiedBytes = fetchesCopies ? (voters - 1) * limits.fetchBytesMax : 0;
+  const copiedBytes = countFurtherTimings(plan) * (voters - 1) * limits.fetchBytesMax;
   const missedBytes = written * (SETTLE_MS + plan.absenceMs) + plan.stateBytes + copiedBytes;
   return Math.ceil(TIMEOUTS_MS + (SLOWDOWN_MAX * missedBytes) / (plan.linkBytesPerMs - written));
 }
