@@ -8,7 +8,12 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { runCliProcess } from '../../../scripts/lib/cluster/real-cluster.ts';
 import { PeerTraffic } from '../../../src/network/peer-traffic.ts';
 import type { RunningNode } from '../../../src/server/node.ts';
-import { BackupFixture, COUNTER_MACHINE, NODE_NAMES } from '../../backup/backup-fixture.ts';
+import {
+  BackupFixture,
+  COUNTER_MACHINE,
+  freeAddressFlags,
+  NODE_NAMES,
+} from '../../backup/backup-fixture.ts';
 import { within } from '../../support/wait.ts';
 import { listNewNode } from './joining.ts';
 
@@ -104,6 +109,14 @@ test('A10: late links stop a node that has installed a snapshot, and has the vot
   await stage.stop('old', ['node3']);
   expect(await count()).toBe('5');
   await expectSameState(joined, honest!);
+});
+
+test('A10: nodes of the etcd service name no state machine', async () => {
+  await stage.do('init', stage.path('etcd'), '--service=etcd', ...(await freeAddressFlags()));
+  const names = vi.spyOn(PeerTraffic.prototype, 'announceMachine');
+  const [node] = await stage.start('etcd', NODE_NAMES.slice(0, 2));
+  await expect.poll(() => node!.status().links.some(({ connected }) => connected)).toBe(true);
+  expect(names).not.toHaveBeenCalled();
 });
 
 /** Kills its process once it has renamed a file to `DAMAGE`. */
