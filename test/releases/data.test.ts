@@ -81,6 +81,7 @@ test.for([
   ['109e95c', LATEST, true],
   ['f4cfda3', LATEST, true],
   ['1e9134d', LATEST, true],
+  ['e30c723', LATEST, true],
 ] as const)('records that %s wrote', async ([release, records, canExpire]) => {
   await using cluster = await left(release);
   await using _ = await start(cluster.dataDirectory('node1'));
@@ -98,6 +99,7 @@ test.for([
   '109e95c',
   'f4cfda3',
   '1e9134d',
+  'e30c723',
 ])('the log of %s replays to its state', LONG, async (release) => {
   await using cluster = await left(release);
   const { code, out } = await cluster.run(['audit', 'c/node1', '--cluster', 'c']);
@@ -147,6 +149,7 @@ for (const release of [
   '109e95c',
   'f4cfda3',
   '1e9134d',
+  'e30c723',
 ]) {
   // Each of these tests starts a process. What opens the oldest format rarely breaks a later one.
   const options = release === 'd914c6d' ? {} : LONG;
