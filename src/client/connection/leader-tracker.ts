@@ -23,8 +23,8 @@ import { fetchStatus, STATUS_TIMEOUT_MS } from '../status.ts';
  */
 const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
-/** C4: an unanswered query may wait in a full link. So a search asks that node again only after this time. */
-const UNANSWERED_INTERVAL_MS = 15_000;
+/** C4: a query or its report may wait in a full link. So the query is sent once, and its answer counts for this time. */
+const REPORT_TIMEOUT_MS = 30_000;
 /** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
@@ -39,9 +39,8 @@ export class LeaderTracker {
   readonly #reads: NodeQuerySender;
   readonly #session: StatusReportReader;
   readonly #reports = new Map<NodeId, StatusReport>();
-  readonly #polled = new Set<NodeId>();
-  /** When each node was last asked for its status, unless it has answered something in time since. */
-  readonly #unansweredSinceMs = new Map<NodeId, number>();
+  /** When each node was sent its open status query. */
+  readonly #polledMs = new Map<NodeId, number>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
@@ -83,8 +82,23 @@ export class LeaderTracker {
   }
 
   onRoundTrip(node: NodeId, tookMs: number): void {
-    if (tookMs < STATUS_TIMEOUT_MS) this.#unansweredSinceMs.delete(node);
+    const sentMs = this.#deps.clock.monotonicMs() - tookMs;
+    if (sentMs > (this.#polledMs.get(node) ?? Infinity)) this.onQueryLost(node);
     this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
+  }
+
+  /** C4: called when a node has answered a later message than its status query. It may then be asked again. */
+  onQueryLost(node: NodeId): void {
+    this.#polledMs.delete(node);
+  }
+
+  /**
+   * C4: called when the callers of a request have left before its resend was due. No request may ever count as late
+   * then, so the client asks who leads.
+   */
+  onUnanswered(): void {
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (nowMs - this.#askedMs >= SEARCH_INTERVAL_MS) this.#askAll(nowMs);
   }
 
   /**
@@ -145,7 +159,8 @@ export class LeaderTracker {
 
   linkUp(node: NodeId): void {
     this.#presumed = undefined;
-    void this.poll(node);
+    // This query is repeated, because local reads (C5) avoid a node until it has answered something.
+    void this.poll(node, true);
   }
 
   linkDown(node: NodeId): void {
@@ -168,39 +183,40 @@ export class LeaderTracker {
     this.#askedMs = nowMs;
     // No write can begin without the reports for its session (C2), so these queries are repeated.
     const isRepeated = this.#session.awaitsReports;
-    for (const { id, isUp } of this.#deps.links.all) {
-      const unansweredMs = nowMs - (this.#unansweredSinceMs.get(id) ?? -Infinity);
-      if (isUp && (isRepeated || unansweredMs >= UNANSWERED_INTERVAL_MS))
-        void this.poll(id, isRepeated);
-    }
+    for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id, isRepeated);
   }
 
-  /** Fetches a node's status report. A failure is ignored, because the link itself detects a silent node. */
-  async poll(node: NodeId, isRepeated = true): Promise<void> {
-    if (this.#polled.has(node)) return;
-    this.#polled.add(node);
+  /**
+   * Fetches a node's status report, unless a query is open. A failure is ignored, because the link itself detects a silent
+   * node.
+   */
+  async poll(node: NodeId, isRepeated = false): Promise<void> {
     const askedMs = this.#deps.clock.monotonicMs();
-    this.#unansweredSinceMs.set(node, askedMs);
+    const timeoutMs = isRepeated ? STATUS_TIMEOUT_MS : REPORT_TIMEOUT_MS;
+    if (askedMs - (this.#polledMs.get(node) ?? -Infinity) < timeoutMs) return;
+    this.#polledMs.set(node, askedMs);
     try {
-      const status = await fetchStatus(this.#reads, node, undefined, { isOwn: true, isRepeated });
+      const readOptions = { isOwn: true, isRepeated };
+      const status = await fetchStatus(this.#reads, node, { timeoutMs }, readOptions);
       this.onRoundTrip(node, this.#deps.clock.monotonicMs() - askedMs);
       const report = parseStatusReport(status.report);
       this.#session.onReport(node, report);
-      if (!this.#isDistrusted(report.core)) this.#reports.set(node, report);
+      if (!this.#wasDistrusted(report.core, askedMs)) this.#reports.set(node, report);
       this.#presumed = undefined;
     } catch (error) {
       if (!(error instanceof TangaroaError))
         reportBug(this.#deps.log, `a status query to ${node}`, error);
     } finally {
-      this.#polled.delete(node);
+      if (this.#polledMs.get(node) === askedMs) this.#polledMs.delete(node);
     }
   }
 
-  #isDistrusted(led: LeaderAndTerm): boolean {
+  /** A report is judged by the time of its query, or a leader could outlast the distrust by delaying it. */
+  #wasDistrusted(led: LeaderAndTerm, askedMs: number): boolean {
     const distrusted = this.#distrusted;
     return (
       distrusted !== null &&
-      this.#deps.clock.monotonicMs() < distrusted.untilMs &&
+      askedMs < distrusted.untilMs &&
       compareEpochTerm(led, distrusted.led) <= 0
     );
   }

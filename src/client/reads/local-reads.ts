@@ -104,8 +104,9 @@ export class NodeQuerySender {
     return this.#deps.log;
   }
 
+  /** The number of queries whose callers wait. */
   get size(): number {
-    return this.#pending.size;
+    return [...this.#pending].filter(({ isOwn }) => !isOwn).length;
   }
 
   /** Whether a caller waits. The client's internal queries do not count. */

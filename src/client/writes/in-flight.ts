@@ -171,11 +171,11 @@ export class InFlightRequests {
     this.#window.onAnswer(request.batch, results);
     if (this.#abandoned.delete(request)) return;
     this.#remove(request);
-    this.#leader.onAnswer(request.sentTo, term);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
     // C5: status queries are rare, so a voter that was busy during one would count as distant.
     for (const voter of request.tally.keys()) this.#leader.onRoundTrip(voter, tookMs);
+    this.#leader.onAnswer(request.sentTo, term);
     this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
     if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
   }
@@ -183,6 +183,7 @@ export class InFlightRequests {
   /** Called when the last caller of a request has left. */
   abandon(request: InFlightRequest): void {
     const { identity, links } = this.#deps;
+    if (request.sentTo !== null && !this.isOvertaken(request)) this.#leader.onUnanswered();
     // C14: without a quorum, a missing answer says nothing about the load.
     if (!identity.isQuorum(links.serving().map(({ id }) => id))) return this.cancel(request);
     this.#remove(request);

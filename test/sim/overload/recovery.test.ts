@@ -1,8 +1,9 @@
 /** C5, C14: a client adapts to an outage, a longer route, larger values and a traitor. */
 import { expect, test, vi } from 'vitest';
 import { AdmissionWindow } from '../../../src/client/admission.ts';
+import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
 import { TimedCluster } from '../timed-cluster.ts';
-import { get, LoadedCluster, put } from './open-loop.ts';
+import { get, LoadedCluster, localGet, put } from './open-loop.ts';
 
 test('C14: puts that outlast an outage succeed', { tags: 'long' }, async () => {
   const cluster = await LoadedCluster.start({ valueBytes: 1 });
@@ -94,4 +95,55 @@ test('C4: a client whose status queries were lost soon knows the leader again', 
   traffic.bytes = 0;
   await cluster.offer(put(5_000), 4, 3_000, 30_000);
   expect(traffic.bytes / 12).toBeLessThan(2 * 5_000);
+});
+
+/** Replaces each client by a new process with its key. */
+async function restartClients(cluster: LoadedCluster): Promise<void> {
+  const { clientIds, world } = cluster.timed;
+  for (const client of cluster.clients) await client.close();
+  cluster.clients = clientIds.map((id) => openClientInSimulator(id as never, world));
+}
+
+test('C4: programs that restart together drain their link', { tags: 'long' }, async () => {
+  const cluster = await LoadedCluster.start({ clients: 32, valueBytes: 1, bytesPerMs: 80 });
+  await cluster.timed.run(5_000);
+  await restartClients(cluster);
+  for (let i = 0; i < 32; i++) void cluster.begin(put(100), 30_000);
+  await cluster.offer(put(100), 10, 60_000, 30_000);
+  expect(cluster.ended.filter(({ error }) => error !== null).length).toBe(0);
+});
+
+test.for([
+  ['put', put(100)],
+  ['local read', localGet],
+] as const)('C4: lost first status queries delay a %s only briefly', async ([, call]) => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { timed } = cluster;
+  const { delay, nowMs } = timed;
+  timed.delay = (hop) => (hop.kind === 'request' && hop.sentMs < nowMs + 300 ? 1e6 : delay(hop));
+  await restartClients(cluster);
+  await timed.run(400);
+  expect(await cluster.failuresOf(call, 1, 2_000)).toEqual([]);
+});
+
+test('C4: an open status query is no pending operation', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1 });
+  const { timed } = cluster;
+  const { delay, leader } = timed;
+  timed.delay = (hop) => (hop.from === leader || hop.to === leader ? 1e6 : delay(hop));
+  expect(await cluster.failuresOf(put(100), 1)).toEqual([]);
+  expect(cluster.client.pending).toBe(0);
+});
+
+test('C4: a late put starts a search, although its answer confirms a leader that hangs', async () => {
+  const cluster = await LoadedCluster.start({ valueBytes: 1, distanceMs: 5 });
+  const { timed } = cluster;
+  const { delay, leader, nowMs } = timed;
+  timed.delay = (hop) => {
+    if (hop.sentMs >= nowMs + 600 && (hop.from === leader || hop.to === leader)) return 1e6;
+    return delay(hop) + (hop.kind === 'reply' ? Math.max(0, nowMs + 4_500 - hop.sentMs) : 0);
+  };
+  await cluster.failuresOf(put(100), 1);
+  // C11 does not broadcast puts of this size.
+  for (let i = 0; i < 5; i++) expect(await cluster.failuresOf(put(50_000), 1, 2_000)).toEqual([]);
 });
