@@ -6,6 +6,8 @@ import {
   createWatchIterator as followKeys,
   toWatchTarget,
 } from '../../../src/client/reads/watch-iterator.ts';
+import { testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
+import { proveNextEpoch } from '../../../scripts/lib/fixtures/epochs.ts';
 import { clusterWithSession, type FakeCluster } from '../fake-cluster.ts';
 
 /** Follows a key, and returns the texts that the watch has shown so far. */
@@ -158,4 +160,29 @@ test('a prefix that does not fit into one answer ends its watch, and the error n
   const first = answers.next();
   await expect(first).rejects.toMatchObject({ code: 'value-too-large', call: 'watch "p/"' });
   await expect(first).rejects.toThrow(/2048 items.*1 MiB/u);
+});
+
+test('L2: a voter that enters the epoch late gets the subscriptions once more, however many proofs it sends', async () => {
+  const { cluster, client } = await clusterWithSession();
+  setWatched(cluster, 'nothing changed');
+  follow(client, 'a');
+  const late = cluster.node(4);
+  const secretOf = (id: string): Uint8Array => testSecretKey(Number(id.slice(1)) - 1);
+  const signers = { clusterId: cluster.genesis.clusterId, ed25519: cluster.ed25519, secretOf };
+  const proofs = [1, 2].map(() => {
+    const proof = proveNextEpoch(cluster.node(1).epochs, {}, signers);
+    for (const node of cluster.nodes) if (node !== late) node.enter(proof);
+    return proof;
+  });
+  await cluster.clock.advance(500);
+  const sentAfter = async (...announced: typeof proofs): Promise<number> => {
+    const before = late.reads.length;
+    for (const proof of announced) late.announce(proof);
+    await cluster.clock.advance(50);
+    return late.reads.length - before;
+  };
+  const [old, current] = proofs as [(typeof proofs)[0], (typeof proofs)[0]];
+  expect(await sentAfter(old, old)).toBe(0);
+  expect(await sentAfter(current)).toBe(1);
+  expect(await sentAfter(current, old, current)).toBe(0);
 });
