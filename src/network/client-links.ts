@@ -14,6 +14,7 @@ import {
   type ConnectionHandlers,
   type KeepaliveOptions,
 } from './connection.ts';
+import { FrameBudget } from './frame-budget.ts';
 import { FRAGMENT_BYTES, type SendQueue } from './send-queue.ts';
 import { UploadScheduler, type UploadSchedulerDeps } from './upload-scheduler.ts';
 
@@ -47,6 +48,7 @@ export class ClientLinks {
   readonly #clients = new Map<ClientId, Map<ConnectionId, Connection>>();
   readonly #limitLoggedMs = new Map<ClientId, number>();
   readonly #uploads: UploadScheduler;
+  readonly #budget = new FrameBudget();
   #lastId = 0;
   #unmeasuredBytes = 0;
   connections = 0;
@@ -148,6 +150,7 @@ export class ClientLinks {
         this.#noteBuffered(bytes);
         return handlers.read(bytes, isControl);
       },
+      budget: this.#budget,
       malformed: (reason) => this.close(client, reason, id),
       closed: (reason) => {
         if (!connections.delete(id)) return;

@@ -30,6 +30,7 @@ import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
 import { parseAddress } from './address.ts';
+import { FrameBudget, parseInTurns } from './frame-budget.ts';
 import { ReceiveTurns } from './receive-turns.ts';
 import { describeDialError, dialWebSocket, rawDataToBytes, type DialStep } from './web-socket.ts';
 
@@ -183,7 +184,11 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProg
     isClosed = true;
     events.closed(reason, isBeforeTls ? 'closed-before-tls' : undefined);
   };
-  ws.on('upgrade', (response) => (socket = response.socket));
+  const budget = new FrameBudget();
+  ws.on('upgrade', (response) => {
+    ({ socket } = response);
+    parseInTurns(ws, socket, { budget: () => budget });
+  });
   ws.on('open', () => events.opened());
   const turns = new ReceiveTurns(ws);
   const receive = (frame: Uint8Array, isBinary: boolean): void => {

@@ -13,6 +13,7 @@ import type { LinkSession } from '../consensus/model/handshake.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
 import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
 import {
+  dropWaitingReads,
   flushedBytesOf,
   interceptReads,
   replaceReader,
@@ -20,6 +21,7 @@ import {
 } from '../platform/internals.ts';
 import { sourceAddressOf } from './address.ts';
 import { joinShortReads } from './chunks.ts';
+import { parseInTurns, type FrameBudget } from './frame-budget.ts';
 import { SendQueue } from './send-queue.ts';
 import { rawDataToBytes, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
@@ -42,6 +44,8 @@ export interface ConnectionHandlers {
    * reading. During the pause, TCP backpressure holds further data at the sender.
    */
   readonly read: (bytes: number, isControl: boolean) => number;
+  /** L2: without a budget, only a few frames are parsed in each turn. */
+  readonly budget?: FrameBudget;
   readonly closed: (reason: string) => void;
   readonly pong?: (payload: Uint8Array) => void;
 }
@@ -132,6 +136,11 @@ export class Connection {
     socket.on('drain', () => this.answers.flush());
     joinShortReads(ws, socket);
     this.#countWaitingReads(socket);
+    // While it waited, the client may have used up its rate limit over another connection.
+    const onTurn = (): void => this.#charge(0, false);
+    parseInTurns(ws, socket, { budget: () => this.handlers.budget, onTurn });
+    // L2: `ws` would parse all that waits when the socket closes, although those frames are ignored.
+    socket.prependListener('close', () => dropWaitingReads(socket));
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));
@@ -233,7 +242,9 @@ export class Connection {
 
   /** Answers a ping. Sends nothing if the other end does not read, so that its pings cannot fill the memory (L2). */
   pong(payload: Uint8Array): void {
-    if (this.#isOpen && this.#ws.bufferedAmount <= PONG_QUEUE_BYTES_MAX) this.#ws.pong(payload);
+    if (!this.#isOpen || this.#ws.bufferedAmount > PONG_QUEUE_BYTES_MAX) return;
+    this.#cork();
+    this.#ws.pong(payload);
   }
 
   /** Sends the queued frames and a close frame, and ends the connection if no answer comes in time. */
@@ -357,8 +368,8 @@ export class Connection {
       bytes += length;
       if (bytes > DISCARDED_BYTES_MAX) this.#ws.terminate();
     });
-    this.#socket.resume();
-    this.#socket.end();
+    this.#ws.resume();
+    this.#socket.resume().end();
   }
 
   /** Writes all frames of this turn of the event loop together. For 32 frames this is seven times faster. */

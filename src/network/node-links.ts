@@ -24,6 +24,7 @@ import type { Address } from './address.ts';
 import type { MachineNameExchange, PeerAnnouncement } from './announcements.ts';
 import { ClientLinks } from './client-links.ts';
 import { CLOSE_CODES, type Connection, type KeepaliveOptions } from './connection.ts';
+import { FrameBudget } from './frame-budget.ts';
 import {
   createHandshakeFactory,
   type HandshakeFactory,
@@ -374,6 +375,7 @@ export class NodeLinks implements Links {
       // useless.
       read: (_, isControl) =>
         this.#handlers?.charge('peer', id, isControl ? WORK_COST_US.frame : 0) ?? 0,
+      budget: new FrameBudget(),
       malformed,
       closed: (reason) => this.#peerDown(id, peer, connection, reason),
       pong: (payload) => traffic.onPong(payload),

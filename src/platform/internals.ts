@@ -36,9 +36,25 @@ export function interceptReads(socket: Socket, sink: ReadSink): ReadSink {
   return push;
 }
 
+/** Lets `filter` decide what all listeners of the socket's data get, `ws` among them. Null passes nothing on. */
+export function interceptData(socket: Socket, filter: (chunk: Buffer) => Buffer | null): void {
+  const emit = socket.emit.bind(socket);
+  socket.emit = (event: string | symbol, ...values: unknown[]): boolean => {
+    if (event !== 'data') return emit(event, ...values);
+    const chunk = filter(values[0] as Buffer);
+    return chunk !== null && emit(event, chunk);
+  };
+}
+
 /** Takes a socket's input away from the parser of `ws` or of an HTTP server. */
 export function replaceReader(socket: Socket, read: (chunk: Buffer) => void): void {
   socket.removeAllListeners('data').on('data', read);
+}
+
+/** Empties the buffer of a socket that has closed. */
+export function dropWaitingReads(socket: Socket): void {
+  interceptData(socket, () => null);
+  socket.read(socket.readableLength);
 }
 
 interface WebSocketParser {

@@ -111,7 +111,12 @@ function held(socket: object, ws: object, nowMs: () => number = () => 0) {
   const whole = Object.assign(emitter, ws);
   const end = new Connection(
     whole as unknown as WebSocket,
-    Object.assign(socket, { on: () => undefined, push: () => true }) as unknown as Socket,
+    Object.assign(socket, {
+      on() {},
+      emit() {},
+      prependListener() {},
+      push: () => true,
+    }) as unknown as Socket,
     handlers,
     nowMs,
   );
@@ -171,7 +176,7 @@ it('L8: an end that hears the other, but sends nothing, pings it', () => {
 
 describe('L2: the unfinished bytes', () => {
   it('L2: include the received part of a frame, but no control frames', () => {
-    const socket = { bytesRead: 0, bytesWritten: 0, writableLength: 0 };
+    const socket = { bytesRead: 0, bytesWritten: 0, writableLength: 0, cork() {}, uncork() {} };
     const { ws, end } = held(socket, { pong: () => undefined });
     const controls = (): void => {
       socket.bytesRead += 500 * (106 + 13);

@@ -151,3 +151,25 @@ test('withDirectRequests makes ws use directRequest, which bypasses wrappers', a
   expect(String(await once(accepted, 'data'))).toContain('Upgrade: websocket');
   expect([wrapper.mock.calls, http.request]).toEqual([[], wrapper]);
 });
+
+test.each([false, true])('interceptData decides what ws parses; TLS: %s', async (isSecure) => {
+  const { ws, dialed, accepted } = await openWebSocketPair(isSecure);
+  internals.interceptData(accepted, () => frameOf(Buffer.of(2)));
+  dialed.write(frameOf(Buffer.of(1)));
+  expect((await once(ws, 'message'))[0]).toEqual(Buffer.of(2));
+});
+
+test.each([false, true])(
+  'ws parses waiting reads at the close, unless dropWaitingReads ran: %s',
+  async (drops) => {
+    const { ws, dialed, accepted } = await openWebSocketPair();
+    const parsed = vi.fn<() => void>();
+    ws.on('message', parsed).pause();
+    if (drops) accepted.prependListener('close', () => internals.dropWaitingReads(accepted));
+    dialed.write(frameOf(Buffer.of(1)));
+    await until(() => accepted.readableLength > 0);
+    ws.terminate();
+    await once(ws, 'close');
+    expect(parsed).toHaveBeenCalledTimes(drops ? 0 : 1);
+  },
+);

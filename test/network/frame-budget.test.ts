@@ -1,0 +1,117 @@
+/** L2: `ws` parses few frames in a turn, however many connections send them. */
+import type { Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { limits } from '../../src/base/limits.ts';
+import { Connection, type ConnectionHandlers } from '../../src/network/connection.ts';
+import { FrameBudget, parseInTurns } from '../../src/network/frame-budget.ts';
+import { until } from '../support/wait.ts';
+import { frameOf, openWebSocketPair } from './socket-pair.ts';
+
+const { turnFrames, turnFramesPerConnection } = limits;
+
+const pongs = (count: number): Buffer => Buffer.alloc(6 * count, Buffer.of(0x8a, 0x80, 0, 0, 0, 0));
+
+/** RFC 6455, 5.2. The payload looks like empty frames. */
+function encodeFrame([length, isMasked]: readonly [number, boolean]): Buffer {
+  const lengthBytes = length > 65_535 ? 8 : length > 125 ? 2 : 0;
+  const head = Buffer.alloc(2 + lengthBytes + (isMasked ? 4 : 0), Buffer.of(0));
+  head.set([0x82, (isMasked ? 0x80 : 0) | { 0: length, 2: 126, 8: 127 }[lengthBytes]]);
+  if (lengthBytes === 2) head.writeUInt16BE(length, 2);
+  if (lengthBytes === 8) head.writeBigUInt64BE(BigInt(length), 2);
+  return Buffer.concat([head, Buffer.alloc(length, Buffer.of(0x89, 0))]);
+}
+
+test('L2: each frame counts once, and all bytes pass in order, wherever reads end', async () => {
+  const length = fc.constantFrom(0, 0, 1, 125, 126, 127, 65_535, 65_536);
+  const frames = fc.array(fc.tuple(length, fc.boolean()), { minLength: 1, maxLength: 40 });
+  const sizes = fc.array(fc.constantFrom(1, 2, 3, 7, 130, 65_536), { maxLength: 60 });
+  const property = fc.asyncProperty(frames, sizes, async (drawn, readSizes) => {
+    const encoded = drawn.map(encodeFrame);
+    const input = Buffer.concat(encoded);
+    let end = 0;
+    const starts = encoded.map((frame) => (end += frame.length) - frame.length);
+    const socket = new PassThrough();
+    let asked = 0;
+    parseInTurns({ isPaused: false }, socket as unknown as Socket, { budget: () => void asked++ });
+    const passed: Buffer[] = [];
+    let [at, most] = [0, 0];
+    socket.on('data', (chunk: Buffer) => {
+      const inner = starts.filter((start) => start > at && start < at + chunk.length);
+      most = Math.max(most, 1 + inner.length);
+      at += chunk.length;
+      passed.push(chunk);
+    });
+    let sent = 0;
+    for (const size of [...readSizes, Infinity]) socket.push(input.subarray(sent, (sent += size)));
+    for (let turn = 0; turn < 100 && at < input.length; turn++) await nextTurn();
+    expect(Buffer.concat(passed).equals(input)).toBe(true);
+    expect(most).toBeLessThanOrEqual(turnFramesPerConnection);
+    // A read counts, too, and so does the frame that had to wait.
+    expect(asked).toBeGreaterThanOrEqual(drawn.length);
+    expect(asked).toBeLessThanOrEqual(drawn.length + 3 * passed.length);
+  });
+  await fc.assert(property, { numRuns: 200 });
+});
+
+async function accept(handlers: Partial<ConnectionHandlers>, isSecure = false) {
+  const { ws, accepted, dialed } = await openWebSocketPair(isSecure);
+  const ignored = { frame() {}, malformed() {}, closed() {}, read: () => 0 };
+  const connection = new Connection(ws, accepted, { ...ignored, ...handlers }, () => 0);
+  const link = { connection, accepted, dialed: dialed.removeAllListeners('data'), parsed: 0 };
+  ws.on('pong', () => link.parsed++);
+  return link;
+}
+
+test.for([false, true])(
+  'L2: connections share one budget, and a flood starves none of them; TLS: %s',
+  async (isSecure) => {
+    const budget = new FrameBudget();
+    const flooding = await Promise.all(
+      Array.from({ length: 8 }, () => accept({ budget }, isSecure)),
+    );
+    const total = (): number => flooding.reduce((sum, { parsed }) => sum + parsed, 0);
+    let parsedBeforeFrame = Infinity;
+    const honest = await accept({ budget, frame: () => (parsedBeforeFrame = total()) }, isSecure);
+    for (const { dialed } of flooding) dialed.write(pongs(4_000));
+    honest.dialed.write(frameOf(new Uint8Array(200)));
+    let most = 0;
+    for (let turn = 0; turn < 10_000 && total() < 32_000; turn++) {
+      const before = total();
+      await nextTurn();
+      most = Math.max(most, total() - before);
+    }
+    expect(total()).toBe(32_000);
+    // The rest of a budget and the next one can meet in one turn.
+    const turnMax = 2 * (turnFrames + flooding.length * turnFramesPerConnection);
+    expect(most).toBeLessThanOrEqual(turnMax);
+    expect(parsedBeforeFrame).toBeLessThanOrEqual(2 * turnMax);
+  },
+);
+
+test('L2: a connection that has waited for its turn checks its rate limit first', async () => {
+  let isOverdrawn = false;
+  const read = (bytes: number): number => {
+    // Another connection of the key uses up the account right after this one's read.
+    if (bytes > 0) queueMicrotask(() => (isOverdrawn = true));
+    return isOverdrawn ? 60_000 : 0;
+  };
+  const link = await accept({ read });
+  link.dialed.write(pongs(1_000));
+  await until(() => link.parsed > 0);
+  for (let turn = 0; turn < 5; turn++) await nextTurn();
+  expect(link.parsed).toBe(turnFramesPerConnection);
+});
+
+test.for(['ends it', 'is reset'])('L2: waiting frames are not parsed if a node %s', async (how) => {
+  const link = await accept({});
+  link.connection.suspend();
+  link.dialed.write(pongs(2_000));
+  await until(() => link.accepted.readableLength > 0);
+  if (how === 'ends it') link.connection.terminate('silent');
+  else link.dialed.resetAndDestroy();
+  await link.connection.ended;
+  expect(link.parsed).toBe(0);
+});
