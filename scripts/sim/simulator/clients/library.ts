@@ -7,6 +7,7 @@ import type {
   ClientDeps,
   Connection,
   ConnectionEvents,
+  Transport,
 } from '../../../../src/client/ports.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
@@ -52,13 +53,9 @@ export function isStranded(client: TangaroaClient, world: SimClientEnvironment):
     .members.every(({ id }) => !world.node(id).isInstalled);
 }
 
-export function openClientInSimulator(
-  id: ClientId,
-  world: SimClientEnvironment,
-  deps: Partial<ClientDeps> = {},
-  knownEpochs: readonly EpochProof[] = [],
-): TangaroaClient {
-  const { genesis, random, context } = world;
+/** Takes over the frames that nodes send to this client. */
+export function simulatedTransport(id: ClientId, world: SimClientEnvironment): Transport {
+  const { genesis, context } = world;
   /** The newest connection to each node that has accepted one. */
   const links = new Map<NodeId, { events: ConnectionEvents; close: (reason: string) => void }>();
   world.clients.receiveFor(id, {
@@ -74,7 +71,7 @@ export function openClientInSimulator(
       world.checkers.countedReads.asked(sent.value);
     world.clients.send(id, to, frame);
   };
-  const connect = (_address: string, events: ConnectionEvents, name?: string): Connection => {
+  return (_address: string, events: ConnectionEvents, name?: string): Connection => {
     const node = name as NodeId;
     // `epochs` identifies the node's current process. If the node later has another `epochs` object, that process has
     // ended, and this connection closes.
@@ -124,12 +121,21 @@ export function openClientInSimulator(
       close: () => close('closed'),
     };
   };
+}
+
+export function openClientInSimulator(
+  id: ClientId,
+  world: SimClientEnvironment,
+  deps: Partial<ClientDeps> = {},
+  knownEpochs: readonly EpochProof[] = [],
+): TangaroaClient {
+  const { genesis, random, context } = world;
   const randomBytes = (count: number): Uint8Array =>
     Uint8Array.from({ length: count }, () => random.below(256));
   return new TangaroaClient(
     { genesis, secretKey: world.clientSecret(id), epochs: knownEpochs },
     {
-      transport: connect,
+      transport: deps.transport ?? simulatedTransport(id, world),
       clock: simulatedClientClock(world),
       randomBytes,
       digest: context.digest,
