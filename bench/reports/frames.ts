@@ -1,9 +1,11 @@
-/** The CPU time of the costliest frames that each kind of sender can make (L2). */
+/** The CPU time of the costliest frames that each kind of sender can make, and of its longest turn (L2). */
+import { pluralize } from '../../src/cli/output/text.ts';
 import { messageOf } from '../../scripts/lib/flags.ts';
 import { formatNumber } from '../../scripts/lib/text/format.ts';
 import type { TextTable } from '../../scripts/lib/text/table.ts';
 import type { BenchRunContext } from '../contract.ts';
 import { barChart } from '../html/bar-chart.ts';
+import type { BurstRow, MeasuredBurst } from '../frames/bursts.ts';
 import type { FrameRow, MeasuredFrame } from '../frames/rows.ts';
 import { EMPTY_REPORT_DATA, type ReportData } from '../run/result.ts';
 import type { MeasurementFailure } from '../run/rounds.ts';
@@ -38,6 +40,36 @@ export async function measureFrames(
       }
     }
   return { ...EMPTY_REPORT_DATA, frames: [...frames.values()], failures };
+}
+
+function nameOfBurst({ sender, keys, connections, frames, link }: BurstRow): string {
+  const spread =
+    connections > 1
+      ? ` (${keys > 0 ? `${pluralize(keys, 'key')}, ` : ''}${count(connections)} connections)`
+      : '';
+  return `${sender}${spread}: ${frames}${link === 'plain' ? '' : `, over ${link}`}`;
+}
+
+export async function measureBursts(
+  rows: readonly BurstRow[],
+  { isLate, log }: Pick<BenchRunContext, 'isLate' | 'log'>,
+): Promise<Pick<ReportData, 'bursts' | 'failures'>> {
+  const { measureBurst } = await import('../frames/bursts.ts');
+  const bursts = new Map<BurstRow, MeasuredBurst>();
+  const failures: MeasurementFailure[] = [];
+  for (const round of ROUNDS.keys())
+    for (const row of rows) {
+      if (isLate()) break;
+      const where = nameOfBurst(row);
+      log(where);
+      try {
+        const turnUs = Math.min(await measureBurst(row), bursts.get(row)?.turnUs ?? Infinity);
+        bursts.set(row, { ...row, turnUs });
+      } catch (error) {
+        failures.push({ where, round: round + 1, message: messageOf(error) });
+      }
+    }
+  return { bursts: [...bursts.values()], failures };
 }
 
 /** The rows of each sender, the costliest first. */
@@ -77,6 +109,19 @@ function tableOf(frames: readonly MeasuredFrame[]): TextTable {
   };
 }
 
+function tableOfBursts(bursts: readonly MeasuredBurst[]): TextTable {
+  return {
+    columns: [
+      { title: '', left: true },
+      {
+        title: 'turn ms',
+        meaning: "the CPU time of the receiver's longest turn of the event loop",
+      },
+    ],
+    rows: bursts.map((burst) => [nameOfBurst(burst), milliseconds(burst.turnUs)]),
+  };
+}
+
 function plotOf(frames: readonly MeasuredFrame[]): string {
   const bars = frames.map((frame) => ({
     name: nameOf(frame),
@@ -87,7 +132,8 @@ function plotOf(frames: readonly MeasuredFrame[]): string {
 
 export const framesReport: BenchReport = {
   name: 'frames',
-  summary: 'the CPU time of the costliest frame that each kind of sender can make',
+  summary:
+    'the CPU time of the costliest frame and the longest turn that each kind of sender can cause',
   title: 'Costs of frames at their limits',
   flags: ['minutes'],
   plan: (options) => ({
@@ -95,8 +141,12 @@ export const framesReport: BenchReport = {
     rows: [],
     notes: [],
     // The rows make keys and signatures when they are loaded, which other reports need not wait for.
-    measure: async (context) =>
-      measureFrames((await import('../frames/rows.ts')).frameRows(), context),
+    measure: async (context) => {
+      const data = await measureFrames((await import('../frames/rows.ts')).frameRows(), context);
+      const { BURST_ROWS } = await import('../frames/bursts.ts');
+      const { bursts = [], failures } = await measureBursts(BURST_ROWS, context);
+      return { ...data, bursts, failures: [...data.failures, ...failures] };
+    },
   }),
   lead: ({ frames = [] }) => {
     const worst = bySender(frames).map(
@@ -104,10 +154,14 @@ export const framesReport: BenchReport = {
     );
     return `The costliest frame took ${worst.join('; ')}.`;
   },
-  sections: ({ frames = [] }) =>
-    bySender(frames).map(([sender, rows]) => ({
+  sections: ({ frames = [], bursts = [] }) => [
+    ...bySender(frames).map(([sender, rows]) => ({
       title: `From ${sender}`,
       table: tableOf(rows.slice(0, SHOWN_ROWS)),
       plot: () => plotOf(rows.slice(0, SHOWN_ROWS)),
     })),
+    ...(bursts.length === 0
+      ? []
+      : [{ title: 'Bursts of small frames', table: tableOfBursts(bursts) }]),
+  ],
 };

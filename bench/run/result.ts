@@ -4,6 +4,7 @@ import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRow, RoundTiming, SubjectInfo, Workload } from '../contract.ts';
 import type { CostGrowth } from '../costs/growth.ts';
 import { computeFigures } from '../figures/figures.ts';
+import type { MeasuredBurst } from '../frames/bursts.ts';
 import type { MeasuredFrame } from '../frames/rows.ts';
 import { medianAndRange, type MedianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { readResultJson } from '../../scripts/lib/flags.ts';
@@ -74,6 +75,7 @@ export interface BenchResult {
   copies?: readonly BackupRestoreResult[];
   growths?: readonly CostGrowth[];
   frames?: readonly MeasuredFrame[];
+  bursts?: readonly MeasuredBurst[];
   links?: LinkLatency;
   failures: readonly MeasurementFailure[];
 }
@@ -87,6 +89,7 @@ export type ReportData = Pick<
   | 'copies'
   | 'growths'
   | 'frames'
+  | 'bursts'
   | 'links'
   | 'failures'
   | 'yardsticks'

@@ -4,11 +4,12 @@
  *
  * @module-tag long
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { cluster, GENESIS, requests } from '../../bench/frames/cluster.ts';
 import { FrameMeter, type FrameCost } from '../../bench/frames/meter.ts';
 import { frameRows, type FrameRow, type Sender } from '../../bench/frames/rows.ts';
-import { framesReport, measureFrames } from '../../bench/reports/frames.ts';
+import { FrameBudget } from '../../src/network/frame-budget.ts';
+import { framesReport, measureBursts, measureFrames } from '../../bench/reports/frames.ts';
 import { limits } from '../../src/base/limits.ts';
 import { roleProblem } from '../../src/base/role.ts';
 import { publicKeyProblem } from '../../src/crypto/key.ts';
@@ -120,4 +121,25 @@ test('the report names the costliest frame of a sender', async () => {
     'append-entries (full batches)',
     'append-entries (votes)',
   ]);
+});
+
+test('the report shows the long turn of a node without a budget of frames', async () => {
+  const row = {
+    sender: 'readers',
+    keys: 1,
+    connections: 60,
+    frames: 'pings',
+    link: 'plain',
+  } as const;
+  const context = { isLate: () => false, log: () => undefined };
+  const bounded = await measureBursts([row], context);
+  // A spy would record a million calls.
+  const { take } = FrameBudget.prototype as { take: () => boolean };
+  onTestFinished(() => void Object.assign(FrameBudget.prototype, { take }));
+  FrameBudget.prototype.take = () => true;
+  const unbounded = await measureBursts([row], context);
+  expect([...bounded.failures, ...unbounded.failures]).toEqual([]);
+  expect(unbounded.bursts?.[0]?.turnUs).toBeGreaterThan(5 * bounded.bursts![0]!.turnUs);
+  const [section] = framesReport.sections({ ...resultOf('frames'), ...unbounded });
+  expect(section?.table?.rows[0]?.[0]).toBe('readers (1 key, 60 connections): pings');
 });
