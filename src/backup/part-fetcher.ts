@@ -47,6 +47,12 @@ class NodeTime {
   }
 }
 
+/** A part of the largest size needs 1 Mbit/s to arrive within the first timeout. */
+function blameLink({ code, message, outcome, retryable, missing }: TangaroaError): TangaroaError {
+  const text = `${message}. Or the link is too slow: a backup needs 1 Mbit/s. The copied parts are kept`;
+  return new TangaroaError(code, text, { outcome, retryable, missing });
+}
+
 export class SnapshotPartFetcher {
   readonly #client: TangaroaClient;
   readonly #signal: AbortSignal;
@@ -116,7 +122,9 @@ export class SnapshotPartFetcher {
       if (!(error instanceof TangaroaError) || error.code === 'aborted' || error.code === 'closed')
         throw error;
       if (error.code === 'unreachable') this.#timeOf(node).timeouts++;
-      this.#error = error;
+      const isLate =
+        error.code === 'unreachable' && this.#client.missing.every((each) => each.node !== node);
+      this.#error = isLate ? blameLink(error) : error;
       return 'failed';
     }
     const all = joinBytes(chunks);

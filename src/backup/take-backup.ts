@@ -1,6 +1,7 @@
 /** B1, B2: downloads a snapshot of a running cluster, with its proof. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatList, stateDivergenceCauses } from '../base/text.ts';
+import type { SnapshotReport } from '../client/admin/snapshots.ts';
 import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
 import { compareBySigner } from '../consensus/model/certificate.ts';
@@ -13,12 +14,18 @@ import {
   type CertifiedSnapshot,
   type SignedCheckpoint,
 } from '../replica/snapshots/checkpoints.ts';
-import { toDiskError } from '../storage/disk-error.ts';
+import { rethrowAt } from '../storage/disk-error.ts';
 import type { Genesis } from '../wire/genesis.ts';
 import type { SnapshotInfo } from '../wire/snapshot-query.ts';
 import { decodeManifest, type SnapshotManifest } from '../wire/snapshot.ts';
-import { openBackup, openBackupDestination, writeBackup } from './backup-directory.ts';
+import {
+  deleteUnusedParts,
+  openBackup,
+  openBackupDestination,
+  writeBackup,
+} from './backup-directory.ts';
 import { BackupError } from './backup-error.ts';
+import { DOWNLOADS_MAX, DownloadWindow } from './download-window.ts';
 import { SnapshotPartFetcher } from './part-fetcher.ts';
 
 /** How many snapshots the command tries to download. Each later attempt reuses the parts that it already has. */
@@ -27,8 +34,6 @@ const POLL_MS = 200;
 const QUERY_TIMEOUT_MS = 2_000;
 /** How long, at least, a snapshot with f+1 signatures waits for those of a quorum. */
 const GRACE_MS_MIN = 2_000;
-/** How many parts are requested at once. The number is small, because the nodes have other work as well. */
-const PARTS_AT_ONCE = 4;
 
 export interface TakeBackupOptions {
   /** The timeout for each request to the cluster. */
@@ -52,6 +57,12 @@ export interface BackupSummary {
   readonly newBytes: number;
 }
 
+/** Returns a part, and stores it after `beforeWrite`; null if the nodes have deleted it. */
+type PartGetter = (
+  part: Hash,
+  beforeWrite?: (content: Uint8Array) => Promise<void>,
+) => Promise<Uint8Array | null>;
+
 interface ProvenSnapshot extends Pick<SnapshotInfo, 'machine'> {
   readonly stable: CertifiedSnapshot;
 }
@@ -74,26 +85,28 @@ export async function takeBackup(
     );
   const parts = await openBackupDestination(path, genesis);
   const source = new SnapshotPartFetcher(client, options.signal);
+  const window = new DownloadWindow();
   let newBytes = 0;
   // Reading an existing part verifies it, so a corrupted one is downloaded again.
-  const get = async (part: Hash): Promise<Uint8Array | null> => {
+  const get: PartGetter = async (part, beforeWrite) => {
     const known = await parts.read(part);
-    if (known !== null) return known;
-    const content = await source.read(part);
+    const content = known ?? (await window.run(() => source.read(part)));
     if (content === null) return null;
-    await parts.write(part, content).catch((error: unknown) => {
-      throw toDiskError(path, error);
-    });
+    await beforeWrite?.(content);
+    if (known !== null) return known;
+    await parts.write(part, content).catch(rethrowAt(path));
     newBytes += content.length;
     return content;
   };
+  const keepOnly = (wanted: readonly Hash[]): Promise<void> =>
+    deleteUnusedParts(path, parts, wanted, options.check);
   let wasTaken = false;
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     const last = attempt === 0 ? await findCurrentBackup(path, client, options.signal) : null;
     const proven = await obtainSnapshot(last, client, genesis, options);
     wasTaken ||= proven !== null;
     const manifest =
-      proven === null ? null : await copyParts(proven.stable, get, options.onProgress);
+      proven === null ? null : await copyParts(proven.stable, get, keepOnly, options.onProgress);
     if (proven === null || manifest === null) continue;
     const { header, bytes } = manifest;
     const { checkpoints } = proven.stable;
@@ -175,15 +188,18 @@ async function waitForProof(
   const startMs = performance.now();
   let progressMs = startMs;
   let graceEndMs: number | undefined;
+  /** The entry that each node had applied at its last answer. */
+  const reached = new Map<NodeId, number>();
+  const isBuilding = ({ isDue, applied }: SnapshotReport): boolean => isDue && applied >= index;
   while (performance.now() - progressMs < timeoutMs) {
     const { voters } = client.known;
     const reports = await askAll(client, index, signal);
     const bytes = highestValueOfBlockingSet(voters, (id) => reports.get(id)?.bytes ?? 0);
     onProgress?.({ bytes, total: null });
-    const agreeOn = (holds: (info: SnapshotInfo) => boolean): boolean =>
+    const agreeOn = (holds: (info: SnapshotReport, id: NodeId) => boolean): boolean =>
       isBlockingSet(
         voters,
-        new Set([...reports].flatMap(([id, info]) => (holds(info) ? [id] : []))),
+        new Set([...reports].flatMap(([id, info]) => (holds(info, id) ? [id] : []))),
       );
     const infos = [...reports.values()];
     for (const proof of client.epochs) epochs.follow(proof, { clusterId, digest }, { ed25519 });
@@ -206,8 +222,16 @@ async function waitForProof(
       const hasQuorum = checkpoints.stable.some((each) => each.index === index);
       if (hasQuorum || !isAwaited || progressMs >= graceEndMs)
         return { stable, machine: agreed.machine };
-    } else if (agreeOn(({ isDue }) => isDue)) progressMs = performance.now();
+    } else if (agreeOn(isBuilding)) progressMs = performance.now();
     else if (isBlockingSet(voters, new Set(lacking))) return 'not taken';
+    // A node that is behind counts only while it advances. Otherwise one that is cut off would vouch for a liar forever.
+    else if (
+      agreeOn(
+        (info, id) => isBuilding(info) || (info.isDue && info.applied > (reached.get(id) ?? 0)),
+      )
+    )
+      progressMs = performance.now();
+    for (const [id, { applied }] of reports) reached.set(id, applied);
     await sleep(POLL_MS, undefined, { signal });
   }
   return null;
@@ -234,10 +258,10 @@ async function askAll(
   client: TangaroaClient,
   index: LogIndex,
   signal: AbortSignal,
-): Promise<ReadonlyMap<NodeId, SnapshotInfo>> {
+): Promise<ReadonlyMap<NodeId, SnapshotReport>> {
   const { voters } = client.known;
   const missing = client.missing.map(({ node }) => node);
-  const answers = new Map<NodeId, SnapshotInfo>();
+  const answers = new Map<NodeId, SnapshotReport>();
   const unable: NodeId[] = [];
   const ask = async (node: NodeId): Promise<void> => {
     try {
@@ -258,14 +282,15 @@ async function askAll(
 /** Returns null if the nodes have deleted the snapshot. */
 async function copyParts(
   { snapshot }: CertifiedSnapshot,
-  get: (part: Hash) => Promise<Uint8Array | null>,
+  get: PartGetter,
+  keepOnly: (wanted: readonly Hash[]) => Promise<void>,
   onProgress: TakeBackupOptions['onProgress'],
 ): Promise<SnapshotManifest | null> {
-  const encoded = await get(snapshot);
+  // On a full disk, even the manifest fits only after the unused parts are gone.
+  const encoded = await get(snapshot, (bytes) => keepOnly([snapshot, ...manifestOf(bytes).parts]));
   if (encoded === null) return null;
-  const manifest = decodeManifest(encoded);
-  if (!manifest.ok) throw new Error(`the signed snapshot cannot be decoded: ${manifest.reason}`);
-  const { parts, bytes: total } = manifest.value;
+  const manifest = manifestOf(encoded);
+  const { parts, bytes: total } = manifest;
   const left = new Set(parts).values();
   let [bytes, isGone] = [0, false];
   const work = async (): Promise<void> => {
@@ -276,6 +301,12 @@ async function copyParts(
       onProgress?.({ bytes, total });
     }
   };
-  await Promise.all(Array.from({ length: PARTS_AT_ONCE }, work));
-  return isGone ? null : manifest.value;
+  await Promise.all(Array.from({ length: DOWNLOADS_MAX }, work));
+  return isGone ? null : manifest;
+}
+
+function manifestOf(encoded: Uint8Array): SnapshotManifest {
+  const manifest = decodeManifest(encoded);
+  if (!manifest.ok) throw new Error(`the signed snapshot cannot be decoded: ${manifest.reason}`);
+  return manifest.value;
 }

@@ -131,7 +131,7 @@ test('F1, B2: a longer timeout lasts until the node answers quickly', async () =
   };
   const client = { nodes: ['n1'], leader: null, missing: [], snapshots: { piece } };
   const source = new SnapshotPartFetcher(client as never, new AbortController().signal);
-  await expect(source.read(digest(part))).rejects.toThrow('no answer');
+  await expect(source.read(digest(part))).rejects.toThrow(/no answer.*needs 1 Mbit\/s/u);
   while (answersMs.length > 0) await source.read(digest(part));
   expect(timeoutsMs).toEqual([10_000, 20_000, 20_000, 10_000]);
 });

@@ -1,10 +1,12 @@
 /** B2: tests backups during which the nodes delete the snapshot, or do not agree on it. */
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-directory.ts';
 import { SnapshotPartFetcher } from '../../src/backup/part-fetcher.ts';
 import { takeBackup } from '../../src/backup/take-backup.ts';
+import { clientError } from '../../src/client/error-messages.ts';
 import type { Machine } from '../../src/machine/api.ts';
+import { FileSnapshotPartStore } from '../../src/storage/part-files.ts';
 import { readGenesis } from '../../src/storage/data-directory.ts';
 import { BackupFixture, NODE_NAMES } from './backup-fixture.ts';
 
@@ -22,6 +24,65 @@ test('B2: a backup tries again, and if it fails, the earlier one stays', async (
   expect((await openBackup(stage.path('kv'))).last).toEqual(last);
   await stage.do('audit', stage.path('kv'));
 });
+
+test('B2: the parts of a failed run are deleted before the next run writes, but none of the earlier backup', async () => {
+  await using stage = await BackupFixture.make(1);
+  await stage.start('old', ['node1']);
+  const command = ['backup', stage.path('kv'), '--key', 'admin'];
+  await stage.do('put', 'greeting', 'hello');
+  await stage.do(...command);
+  const unused = stage.path('kv/snapshots', 'ab'.repeat(32));
+  const write = Object.getOwnPropertyDescriptor(FileSnapshotPartStore.prototype, 'write')!
+    .value as FileSnapshotPartStore['write'];
+  // Only the node's own store has space.
+  vi.spyOn(FileSnapshotPartStore.prototype, 'write').mockImplementation(function (
+    this: FileSnapshotPartStore,
+    ...part
+  ) {
+    if (!existsSync(stage.path('old/node1/snapshots', part[0]))) return write.apply(this, part);
+    return Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' }));
+  });
+  const failOnce = async (value: string): Promise<void> => {
+    writeFileSync(unused, 'a part of a failed run');
+    await stage.do('put', 'greeting', value);
+    await stage.fail(8, ...command);
+  };
+  await failOnce('kia ora');
+  expect(existsSync(unused)).toBe(false);
+  await stage.do('audit', stage.path('kv'));
+
+  // Nothing shows which parts a damaged backup needs.
+  writeFileSync(stage.path('kv/backup'), 'damaged');
+  await failOnce('talofa');
+  expect(existsSync(unused)).toBe(true);
+  rmSync(stage.path('kv/backup'));
+  await failOnce('bula');
+  expect(existsSync(unused)).toBe(false);
+});
+
+test.for([
+  ['say that they took no snapshot', true],
+  ['do not answer', false],
+] as const)(
+  'B2: a liar and a node that is cut off do not hold up a backup, if the others %s',
+  async ([, isAnswered]) => {
+    await using stage = await BackupFixture.make();
+    const about = (node: string) => {
+      const isDue = node === 'node3' || node === 'node4';
+      if (!isDue && !isAnswered) return Promise.reject(clientError('unreachable', 'no answer'));
+      const applied = node === 'node3' ? 2 : 9;
+      return Promise.resolve({ machine: 'key-value', isDue, bytes: 0, checkpoints: [], applied });
+    };
+    const genesis = await readGenesis(stage.path('old/genesis.json'));
+    const snapshots = { order: () => Promise.resolve(9), about };
+    const client = { known: genesis.configuration, epochs: [], missing: [], snapshots };
+    mkdirSync(stage.path('kv'));
+    const options = { timeoutMs: 300, signal: AbortSignal.timeout(60_000), check: () => undefined };
+    await expect(
+      takeBackup(client as never, genesis, stage.path('kv'), options),
+    ).rejects.toMatchObject({ code: 'no-snapshot' });
+  },
+);
 
 test.each([
   ['two against two', [0, 0, 1, 1]],

@@ -22,6 +22,11 @@ import type { LocalReadOptions, LocalReadAnswer } from '../reads/local-reads.ts'
 /** The size of an encoded error. The description of a snapshot is always longer. */
 const ERROR_BYTES = 3;
 
+export interface SnapshotReport extends SnapshotInfo {
+  /** The log index that the node had applied. */
+  readonly applied: number;
+}
+
 export class SnapshotClient {
   readonly #engine: ClientEngine;
 
@@ -58,11 +63,11 @@ export class SnapshotClient {
   }
 
   /** Asks a node about the snapshot at `index`. */
-  async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<SnapshotInfo> {
-    const { result } = await this.#ask(node, { type: 'about', index }, options);
+  async about(node: NodeId, index: LogIndex, options?: CallOptions): Promise<SnapshotReport> {
+    const { result, index: applied } = await this.#ask(node, { type: 'about', index }, options);
     const answer = snapshotInfoCodec.decode(result);
     if (!answer.ok) throw incompatibleVersionError('not-applied');
-    return answer.value;
+    return { ...answer.value, applied };
   }
 
   /**
@@ -72,7 +77,8 @@ export class SnapshotClient {
   piece(node: NodeId, digest: Hash, from: number, options?: CallOptions): Promise<LocalReadAnswer> {
     // Other nodes have the chunk, too, so the client does not wait for a node that has disconnected.
     const round = { waiting: new Set<never>(), hasAnswer: true };
-    return this.#ask(node, { type: 'piece', digest, from }, options, { round });
+    // On a slow link, a repeat would fetch the chunk twice. The caller asks another node instead.
+    return this.#ask(node, { type: 'piece', digest, from }, options, { round, isRepeated: false });
   }
 
   async #ask(
