@@ -145,6 +145,26 @@ describe('standbys', () => {
     const other = { ...NEW, publicKey: toHex(new Uint8Array(32).fill(8)) };
     expect(refused({ type: 'add-member', ...other }, present)).toContain('already');
   });
+
+  test('a standby gets a new key at once, with or without its disk, and stays a standby', () => {
+    const by = { ...NEW, publicKey: toHex(new Uint8Array(32).fill(8)) };
+    expect(refused({ type: 'add-standby', ...by }, present)).toContain('member replace n09');
+    for (const edit of [
+      { type: 'replace-member', id: 'n09', by },
+      { type: 'rotate-key', id: 'n09', publicKey: by.publicKey },
+    ] as const) {
+      const next = after(edit, present);
+      expect(next).toMatchObject({ standbys: ['n09'], target: null, voters: PRESENT.voters });
+      expect(toHex(next.members.at(-1)!.publicKey)).toBe(by.publicKey);
+    }
+    expect(refused({ type: 'replace-member', id: 'n09', by: NEW }, present)).toContain(
+      'this key already',
+    );
+    const joining = after({ type: 'add-member', ...NEW });
+    expect(refused({ type: 'add-member', ...by }, joining)).toContain(
+      'first run tangaroa change cancel',
+    );
+  });
 });
 
 describe('G10: a suspended node', () => {
