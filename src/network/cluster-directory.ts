@@ -139,5 +139,5 @@ export function whyClientLacksTlsCert(
 ): string | null {
   if (!wantsCertificates || plain || tls === undefined || tls.cert !== undefined) return null;
   const file = clientCertificateFile(directory, name);
-  return `no certificate that nodes trust is in ${file}. Nodes that run with --client-certificates refuse the requests of this API, so etcd clients get no answer (docs/tls.md)`;
+  return `no certificate that nodes trust is in ${file}. Nodes that run with --client-certificates refuse this node's own client, so its etcd clients get no answer, and it neither compacts the history nor ends leases (docs/tls.md)`;
 }

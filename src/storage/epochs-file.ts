@@ -31,7 +31,7 @@ export async function readEpochsFile(directory: string, genesis: Genesis): Promi
   const deps = { digest: nativeDigest, ed25519: bestNativeEd25519() };
   const parsed = decoded.ok ? parseEpochs(decoded.text, genesis, deps) : decoded;
   if (parsed.ok) return parsed.epochs;
-  const advice = 'Copy it again from where you got genesis.json; if it is not there, remove it';
+  const advice = 'Copy it again from a node of this cluster; remove it only if the nodes have none';
   const text = `is not a list of this cluster's epochs: ${parsed.reason}. ${advice}`;
   throw new DiskError('epochs-invalid', path, text);
 }

@@ -202,18 +202,24 @@ export async function copySealingKeyFiles(location: string, directory: string): 
   }
 }
 
+/** Creates a Sealer with the keys of `watchSealingKeyFiles`. @throws KeyFileError */
+export function openSealer(location: string): Sealer {
+  const deps = { randomBytes: secureRandomBytes, wallMs: () => Date.now() };
+  return new Sealer(watchSealingKeyFiles(location), deps);
+}
+
 /**
- * Creates a Sealer with the keys that `readSealingKeyFiles` finds. It also picks up keys that are added while the
+ * Returns a function for the keys that `readSealingKeyFiles` finds. It also picks up keys that are added while the
  * process runs. It never forgets a key, because deleting a key's file must not make the process write values unsealed.
  *
  * @throws KeyFileError
  */
-export function openSealer(location: string): Sealer {
+export function watchSealingKeyFiles(location: string): () => readonly SealingKeyFileState[] {
   const folders = foldersOf(location);
   const known = new Map(readSealingKeyFiles(location).map((file) => [contentOf(file), file]));
   let states: readonly SealingKeyFileState[] = [...known.values()];
   let nextMs = performance.now() + RELOAD_MS;
-  const currentStates = (): readonly SealingKeyFileState[] => {
+  return () => {
     if (performance.now() < nextMs) return states;
     const files = folders.flatMap(readFolder);
     for (const file of files) if ('keys' in file) known.set(contentOf(file), file);
@@ -223,7 +229,6 @@ export function openSealer(location: string): Sealer {
     if (now.map(contentOf).join() !== states.map(contentOf).join()) states = now;
     return states;
   };
-  return new Sealer(currentStates, { randomBytes: secureRandomBytes, wallMs: () => Date.now() });
 }
 
 /** A comparison string, which is equal for files that have the same keys or the same fault. */

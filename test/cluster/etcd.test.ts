@@ -1,6 +1,7 @@
 /** Tests the etcd API of real nodes, made by `init` and served by `start`, over HTTP like programs without gRPC. */
 import { appendFileSync, cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { run } from '../cli/fake-world.ts';
@@ -98,6 +99,60 @@ test(
     await other.end('SIGTERM');
     await other.spawn('node1', undefined, [...flags, '--client-certificates']).ready;
     expect(other.log('node1')).toContain('"code":"etcd-uncertified"');
+  },
+);
+
+test(
+  'a node without a port says once that its client lacks a certificate, and waits for one',
+  { tags: 'long' },
+  async () => {
+    await using company = await TestCertificates.make();
+    await using other = await RealCluster.make(1, ['--service', 'etcd']);
+    await company.save('node1', await company.holder('node/node1'));
+    const ca = path.join(company.directory, 'ca.pem');
+    const flags = ['--tls-ca', ca, '--tls-cert', company.fileOf('node1'), '--client-certificates'];
+    const home = other.dataDirectory('node1');
+    expect((await other.run(['doctor', home, ...flags])).out).toMatch(
+      /^warning +etcd client .*ends leases/mu,
+    );
+    await other.spawn('node1', undefined, flags).ready;
+    // The node looks for the certificate every ten seconds.
+    await sleep(12_000);
+    await company.save('own', await company.holder('client/node1'));
+    cpSync(company.fileOf('own'), path.join(home, 'clients/node1.pem'));
+    await company.save('reader', await company.holder('client/reader'));
+    const status = [
+      'status',
+      '--key=reader',
+      '--tls-ca',
+      ca,
+      '--tls-cert',
+      company.fileOf('reader'),
+    ];
+    await expect
+      .poll(() => other.run([...status, '--json']), { interval: 1_000 })
+      .toMatchObject({ code: 0, out: expect.not.stringContaining('no running node') as unknown });
+    expect(other.log('node1').match(/"code":"etcd-uncertified"/gu)).toHaveLength(1);
+    expect(other.log('node1')).not.toContain('handshake-rejected');
+  },
+);
+
+test(
+  'a remote port of a cluster that was encrypted later stays closed until epochs.json is back',
+  { tags: 'long' },
+  async () => {
+    await using other = await RealCluster.make(1, ['--service', 'etcd']);
+    await other.start();
+    expect((await other.run(['change', 'set', '--encrypted=yes'])).code).toBe(0);
+    await other.end('SIGTERM');
+    const file = path.join(other.dataDirectory('node1'), 'epochs.json');
+    rmSync(file);
+    const flags = ['--etcd', '0.0.0.0:0'];
+    await expect(other.spawn('node1', undefined, flags).ready).rejects.toThrow(
+      /epochs\.json .*: copy it from another node/u,
+    );
+    cpSync(path.join(other.directory, 'epochs.json'), file);
+    await other.spawn('node1', undefined, flags).ready;
   },
 );
 

@@ -68,7 +68,7 @@ async function examine(
     ...logTime,
     ...(await checkPermissions(node)),
     ...checkNodeSuspended(node),
-    ...checkSealingKeys(node),
+    ...checkSealingKeys(node, cli.flags),
     disk,
     checkOpenFiles(),
     checkSignatureLibrary(),
@@ -78,8 +78,8 @@ async function examine(
   const fault = tls && findRuntimeTlsFault();
   if (fault !== null) found.push(warningFinding('runtime', fault.text, fault.advice));
   if (client !== null && client.verdict !== 'ok') found.push(client);
-  if (cli.flags.etcd !== undefined && refusal !== null)
-    found.push(warningFinding('etcd client', refusal, 'create a test file there'));
+  if (node.genesis.document.service === 'etcd' && refusal !== null)
+    found.push(warningFinding('etcd client', refusal, 'put its certificate and key there'));
   if (files.verdict === 'fault')
     return [
       ...found,

@@ -22,7 +22,7 @@ import type { NodeClientOptions } from '../../network/client-transport.ts';
 import { certificateEndMs, TlsError, type TlsCredentials } from '../../network/tls/credentials.ts';
 import type { NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
 import { formatIsoDate, validityWarning, isCertificateValidAt } from '../../network/tls/expiry.ts';
-import { openNodeTls, type NodeTlsOptions } from '../../network/tls/node-tls.ts';
+import { CLIENTS_UNCHECKED, openNodeTls, type NodeTlsOptions } from '../../network/tls/node-tls.ts';
 import { LOG_CLOCK_SKEW_ADVICE, describeLogClockSkew } from '../../monitoring/health/log-time.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
@@ -149,10 +149,11 @@ export async function checkCertificate(
     const text = known.configuration.encrypted
       ? 'none is needed: links are encrypted, and authenticated by the listed keys'
       : 'none: links are signed, and not encrypted';
-    const finding =
-      tls === null
-        ? okFinding('certificate', text)
-        : checkValidity('certificate', tls.credentials.current);
+    const none =
+      options.wantsCertificates === true
+        ? warningFinding('certificate', CLIENTS_UNCHECKED.text, CLIENTS_UNCHECKED.advice)
+        : okFinding('certificate', text);
+    const finding = tls === null ? none : checkValidity('certificate', tls.credentials.current);
     const hasClient = existsSync(clientKeyFile(copy, self));
     const client: Pick<NodeClientOptions, 'tls'> = hasClient
       ? await readOwnClientOptions(copy, self, options)

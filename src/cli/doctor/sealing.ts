@@ -1,19 +1,40 @@
 /** Checks that a node has the sealing keys that its etcd clients need. */
 import { formatList } from '../../base/text.ts';
 import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
+import { ListenError } from '../../network/address.ts';
+import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
 import { missingSealingKeys } from '../../server/etcd/missing-sealing-keys.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingKeyFiles, type StoredSealingKeyFile } from '../../storage/sealing-files.ts';
+import type { NodeFlags } from '../flags.ts';
 import type { NodeUnderDiagnosis } from './files.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
 const CHECK = 'sealing';
 
-export function checkSealingKeys({
-  directory,
-  self,
-  known,
-}: NodeUnderDiagnosis): readonly DoctorFinding[] {
+/** W21: a node that serves other machines does not start with a sealing key. */
+function adviceFor(etcd: NodeFlags['etcd']): string {
+  if (etcd === undefined)
+    return `only if its --etcd listens on 127.0.0.1 alone, ${MISSING_SEALING_KEY_ADVICE}. Otherwise write through a gateway`;
+  return [etcd].flat().some(isRemote)
+    ? 'write through a gateway that has the key. This node serves other machines, so it would not start with one'
+    : MISSING_SEALING_KEY_ADVICE;
+}
+
+function isRemote(address: string): boolean {
+  try {
+    return !isLoopback(parseListenAddress(address, 'the etcd port').host);
+  } catch (error) {
+    // The check of the ports reports this error.
+    if (error instanceof ListenError) return true;
+    throw error;
+  }
+}
+
+export function checkSealingKeys(
+  { directory, self, known }: NodeUnderDiagnosis,
+  { etcd }: NodeFlags,
+): readonly DoctorFinding[] {
   let files: readonly StoredSealingKeyFile[];
   try {
     files = readSealingKeyFiles(directory);
@@ -25,7 +46,7 @@ export function checkSealingKeys({
   const missing = missingSealingKeys(known.configuration, self, prefixes);
   if (missing.length > 0) {
     const text = `nodes accept only sealed values below ${formatList(missing.map((prefix) => prefix || 'all keys'))}, and the sealing key is not here: etcd clients of this node cannot write there`;
-    return [warningFinding(CHECK, text, MISSING_SEALING_KEY_ADVICE)];
+    return [warningFinding(CHECK, text, adviceFor(etcd))];
   }
   if (files.length === 0) return [];
   const names = files.map(({ prefix, path }) => `${prefix || 'all keys'} (${path})`);

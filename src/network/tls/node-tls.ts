@@ -41,6 +41,12 @@ export function findRuntimeTlsFault(
   };
 }
 
+/** The fault of a node that is to require certificates of clients, but has none itself. */
+export const CLIENTS_UNCHECKED = {
+  text: 'this node has no certificates, so --client-certificates has no effect, and clients need none',
+  advice: 'give it certificates (docs/tls.md)',
+} as const;
+
 /** Returns null if the node has no certificates. @throws TlsError */
 export async function openNodeTls(
   { path, self, known }: TlsOwner,
@@ -57,7 +63,15 @@ export async function openNodeTls(
     await installPendingCertificate(path, self, { ca: own.ca, own: own.issuer });
   await renew();
   // The node has no certificates only if both files are missing. If just one is missing, `open` reports the error.
-  if (files === undefined && !existsSync(own.node) && !existsSync(own.ca)) return null;
+  if (files === undefined && !existsSync(own.node) && !existsSync(own.ca)) {
+    if (wantsCertificates)
+      log(
+        'warn',
+        'certificates-unchecked',
+        `${CLIENTS_UNCHECKED.text}: ${CLIENTS_UNCHECKED.advice}`,
+      );
+    return null;
+  }
   const credentials = await ReloadingCredentials.open(
     files ?? { ca: own.ca, own: { cert: own.node, key: own.node } },
     () => nodeCertificateOwner(known, self),
