@@ -82,7 +82,7 @@ export interface FormerKeysReport {
 const FORGERY_ADVICE =
   'Either former keys of voters have signed a forgery, or more nodes have lied than the cluster tolerates. Use only files whose origin you trust';
 const STALE_TAIL_ADVICE =
-  'So the cluster has never committed them: the node was cut off, or somebody has added them. Start the node so that it catches up, or use a log or a backup of a later epoch. If only this node of your own is left, name its directory in --cluster, too: a restore then lacks all later changes and writes';
+  'So the cluster has never committed them: the node was cut off, or somebody has added them. Start the node so that it catches up, or use a log or a backup of a later epoch. If no other log is left, restore without --request leaves these entries out';
 
 /**
  * Compares each prefix with all `known` epochs, because a forger omits or forks those in its own directory.
@@ -125,10 +125,17 @@ function findExceededEpoch(
     return `${signed}, but that entry is of epoch ${header.epoch}`;
   const end = epochs.proofOf((epoch + 1) as Epoch)?.entry;
   if (end === undefined || samePosition(last, positionOf(end))) return null;
-  const { index, timestamp } = end.header;
-  return last.index < index && (header?.timestamp ?? 0) <= timestamp
-    ? null
-    : `${signed}, but ${path} proves that this epoch had already ended, with entry ${index}`;
+  return passesEnd({ index: last.index, timestamp: header?.timestamp ?? 0 }, end.header)
+    ? `${signed}, but ${path} proves that this epoch had already ended, with entry ${end.header.index}`
+    : null;
+}
+
+/** Whether an entry cannot precede the `end` of its epoch, by index or by time. */
+export function passesEnd(
+  { index, timestamp }: Pick<EntryHeader, 'index' | 'timestamp'>,
+  end: EntryHeader,
+): boolean {
+  return index >= end.index || timestamp > end.timestamp;
 }
 
 /**

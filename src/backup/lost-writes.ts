@@ -40,14 +40,17 @@ export function describeOmittedEntries({
   log,
   ahead,
   invalid,
+  stale,
 }: VerifiedLogPrefix): readonly string[] {
-  const first = ahead ?? invalid;
+  const first = stale ?? ahead ?? invalid;
   if (first === undefined) return [];
   const { index, timestamp } = first.header;
   const reason =
-    ahead === undefined
-      ? 'no voter would accept that entry'
-      : `no quorum has accepted them, and they are ${formatAge(timestamp - Date.now())} ahead of this clock`;
+    stale !== undefined
+      ? 'their epoch had already ended, so the cluster has never committed them'
+      : ahead === undefined
+        ? 'no voter would accept that entry'
+        : `no quorum has accepted them, and they are ${formatAge(timestamp - Date.now())} ahead of this clock`;
   return [`${log.node}: entries from ${index} on are left out: ${reason}`];
 }
 

@@ -10,6 +10,7 @@ import {
   certifiedPosition,
   certificateRankOf,
   type Certificate,
+  type EpochProof,
 } from '../consensus/model/certificate.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import {
@@ -33,6 +34,7 @@ import { SignatureChecker } from '../crypto/signatures.ts';
 import { selectEntryChain } from '../storage/log-entries.ts';
 import { BackupError } from './backup-error.ts';
 import {
+  passesEnd,
   prefixesOfLog,
   prefixOfTail,
   requireWithinEpochs,
@@ -51,6 +53,8 @@ export interface VerifiedLogPrefix {
   readonly ahead?: Entry | undefined;
   /** The first entry that was excluded because no voter would accept it. */
   readonly invalid?: Entry | undefined;
+  /** The entry after `last`, if that entry was excluded because its epoch had ended before it. */
+  readonly stale?: Entry | undefined;
 }
 
 export interface RecoveryChain extends VerifiedLogPrefix {
@@ -70,13 +74,16 @@ export interface RecoveryChain extends VerifiedLogPrefix {
 }
 
 /**
- * Checks the timestamps of entries against the local time `nowMs`, as a voter would (N2).
+ * Checks the timestamps of entries against the local time `nowMs`, as a voter would (N2). Given the `proofs` of
+ * epochs that the operator has, it leaves out the uncommitted entries after the end of their epoch. Otherwise it refuses
+ * these (B2).
  * @throws BackupError `not-proven` if a log proves nothing, `forked` if more than f nodes were faulty
  */
 export async function chooseRecoveryChain(
   logs: readonly StoppedNodeLog[],
   verifier: BackupVerifyContext,
   nowMs: number = Date.now(),
+  proofs: readonly EpochProof[] | null = null,
 ): Promise<RecoveryChain> {
   const [{ epochs }] = logs.toSorted(
     (a, b) => b.epochs.configuration.epoch - a.epochs.configuration.epoch,
@@ -85,9 +92,14 @@ export async function chooseRecoveryChain(
   const signatures = new SignatureChecker({ epochStart: current, ...verifier.context }, verifier);
   // Only logs of the newest epoch are ranked, because a log of an earlier epoch has no entries beyond that epoch's end.
   const present = logs.filter((log) => log.epochs.configuration.epoch === configuration.epoch);
-  const certificates = present.flatMap((log) => certificatesOf(log, signatures));
+  const end = proofs === null ? undefined : findEpochEnd(configuration.epoch, proofs, logs);
+  // An entry that was only prepared may have been replaced in a later term, so its certificate shows no fork.
+  const certificates = present
+    .flatMap((log) => certificatesOf(log, signatures))
+    .filter((one) => one.phase === 'commit' || !isBeyond(one, end));
   const ranked: RankedChain[] = [];
-  for (const chain of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
+  for (const whole of present.flatMap((log) => chainsOf(log, signatures, nowMs))) {
+    const chain = withoutStaleEntries(whole, end);
     let { rank } = signatures.keyring.epochStart;
     for (const one of certificates)
       if (
@@ -167,6 +179,34 @@ async function compareCommitted(
     if (!leadsToEnd && committed.index < (base?.header.index ?? 0)) uncompared.push(log);
   }
   return uncompared;
+}
+
+/** The entry with which `epoch` has ended; undefined if no proof shows that. */
+function findEpochEnd(
+  epoch: Epoch,
+  proofs: readonly EpochProof[],
+  logs: readonly StoppedNodeLog[],
+): Entry | undefined {
+  const known = logs.flatMap((log) => log.known.proofOf((epoch + 1) as Epoch) ?? []);
+  return (proofs[epoch] ?? known[0])?.entry;
+}
+
+function isBeyond(certificate: Certificate, end: Entry | undefined): boolean {
+  if (end === undefined || certifiedPosition(certificate).hash === end.hash) return false;
+  return passesEnd(certifiedHeader(certificate), end.header);
+}
+
+/**
+ * B4: truncates a chain at its first uncommitted entry that passes the `end` of its epoch. The entries before it stay,
+ * because they may have been acknowledged. So does a chain that contains the end, which only `term` entries follow (G2).
+ */
+function withoutStaleEntries(chain: VerifiedLogPrefix, end: Entry | undefined): VerifiedLogPrefix {
+  const { log, tail } = chain;
+  const [below] = log.recovered.recent.slice(-1) as [Entry];
+  if (end === undefined || [below, ...tail].some(({ hash }) => hash === end.hash)) return chain;
+  const at = tail.findIndex(({ header }) => passesEnd(header, end.header));
+  if (at < 0) return chain;
+  return { log, tail: tail.slice(0, at), last: tail[at - 1] ?? below, stale: tail[at] };
 }
 
 interface RankedChain {

@@ -186,6 +186,7 @@ test('every reader warns of a source from within the epoch, up to its last entry
   await restoreByLibrary(backup);
   expect(emitWarning.mock.calls).toEqual([
     [expect.stringContaining(warning), { code: 'TANGAROA_FORMER_KEYS' }],
+    [expect.stringContaining('client shop is writer'), { code: 'TANGAROA_RESTORED_CLUSTER' }],
   ]);
 });
 

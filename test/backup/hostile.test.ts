@@ -129,7 +129,7 @@ describe('a directory', () => {
     'B3: causes a warning if it is also given as --cluster, and has %s',
     async (name) => {
       const command = [...restoring('kv'), '--cluster', at('kv/genesis.json'), '--dry-run'];
-      expect((await stage.run(...command)).err).not.toContain('warning');
+      expect((await stage.run(...command)).err).not.toContain('somebody has added');
       if (name === 'sealing') await createSealingKeyFile(at('kv'), 'acme/');
       else writeFileSync(at('kv', name), '');
       expect((await stage.run(...command)).err).toContain(`somebody has added ${name} to it`);

@@ -292,6 +292,49 @@ describe('B2: uncommitted entries, if their epoch is known to have ended with en
     expect(await restoreFrom(await stoppedLogOf(2, [...below, proof.entry, opening]))).toBe(7);
   });
 
+  const cut = async (...copies: readonly StoppedNodeLogCopy[]) => {
+    const logs = await Promise.all(
+      copies.map((copy) => readStoppedNodeLog(copy, copies, verificationContext)),
+    );
+    const choice = await chooseRecoveryChain(logs, verificationContext, Date.now(), [proof]);
+    requireWithinEpochs(choice.prefixes, known);
+    return choice;
+  };
+  const late = { timestamp: proof.entry.header.timestamp + 1 };
+
+  test('B4: are left out from the first one that passes that end, even if it is prepared', async () => {
+    const redated = entryOn(itemAt(CHAIN, 2), batchOf(requestOf(cluster)), late);
+    for (const [entries, last] of [
+      [CHAIN, 5],
+      [[...CHAIN.slice(0, 3), redated], 4],
+    ] as const)
+      for (const records of [[], [preparedRecord(entries.slice(-1))]]) {
+        const choice = await cut(await stoppedLogOf(2, entries, ...records));
+        expect(choice.last.header.index).toBe(last);
+        expect(describeOmittedEntries(choice)).toEqual([
+          expect.stringContaining(
+            `from ${last + 1} on are left out: their epoch had already ended`,
+          ),
+        ]);
+      }
+  });
+
+  test('B4: do not make a chain outrank one that keeps more', async () => {
+    const stale: Entry[] = CHAIN.slice(0, 2);
+    while (stale.length < 6)
+      stale.push(entryOn(itemAt(stale, -1), batchOf(requestOf(cluster)), late));
+    const choice = await cut(await stoppedLogOf(2, stale), await stoppedLogOf(3, below));
+    expect(choice.last.hash).toBe(itemAt(below, -1).hash);
+  });
+
+  test('B4: stay if they lead to that end, and are a fork if they are committed after it', async () => {
+    expect((await cut(await stoppedLogOf(2, [...below, proof.entry]))).last.hash).toBe(
+      proof.entry.hash,
+    );
+    const committed = await stoppedLogOf(2, CHAIN, committedRecord(CHAIN.slice(-1)));
+    await expect(cut(committed)).rejects.toMatchObject({ code: 'forked' });
+  });
+
   test('of a node that was cut off do not prevent a restore from the others', async () => {
     const cutOff = await stoppedLogOf(2, CHAIN);
     expect(await restoreFrom(cutOff, await logEndedBy(3, proof))).toBe(6);

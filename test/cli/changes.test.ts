@@ -116,9 +116,9 @@ describe('a prefix that looks like a pattern', () => {
     ['change', 'set', '--limit', 'acme/*=1MiB', '--dry-run'],
     ['change', 'set', '--limit', 'acme/*=1MiB', '--json'],
   ])('%s %s is accepted with a warning', async (...args) => {
-    const { code, err } = await stage.run(...args);
+    const { code, out, err } = await stage.run(...args);
     expect(code).toBe(0);
-    expect(err).toContain(`warning: ${doubt}`);
+    expect(args.includes('--json') ? out : err).toContain(`warning: ${doubt}`);
     // Later changes do not repeat the warning.
     const { err: later } = await stage.run('client', 'add', 'other');
     expect(later).not.toContain(args.includes('--dry-run') ? 'warning' : doubt);

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { formatAge, groupDigits } from '../../src/base/text.ts';
+import { WarningQueue } from '../../src/cli/output/warnings.ts';
 import { ChangeProgressPrinter } from '../../src/cli/output/change-progress.ts';
 import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
 import { pluralize, perSecondRate } from '../../src/cli/output/text.ts';
@@ -104,7 +105,10 @@ describe('progress', () => {
 
 test('a log gets the message that a node is ready only once, even while the node still catches up', async () => {
   const { world, err } = fakeEnvironment({});
-  const steps = new ChangeProgressPrinter({ ...world, ...DEFAULT_INVOCATION, flags: {} }, () => []);
+  const steps = new ChangeProgressPrinter(
+    { ...world, ...DEFAULT_INVOCATION, flags: {}, warnings: new WarningQueue(err, false) },
+    () => [],
+  );
   const node = 'n5' as NodeId;
   for (const [caughtUp, lacks] of [
     [50, '70 entries are missing'],

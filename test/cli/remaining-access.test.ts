@@ -33,7 +33,7 @@ const SHARED = withClient(withClient(BARE, 'n03', 'writer:acme/', 1), 'acme', 'w
 /** Without the warning about the history, which has a test of its own. */
 const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
   accessCleanupInstructions({ before, after: after(before, edit), isEtcd, run: DEFAULT_INVOCATION })
-    .filter((text) => !text.startsWith('warning'))
+    .filter((text) => !text.startsWith('no node may compact'))
     .join('\n');
 
 test('W1: replacing a node warns that its client can still write, and says how to move the role', () => {

@@ -103,6 +103,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'etcd/api',
       'etcd/gateway',
       'replica',
+      'monitoring/health',
       'monitoring/port',
       'platform',
       'storage',

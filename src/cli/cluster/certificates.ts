@@ -148,7 +148,7 @@ export function sharedHostWarnings(
     .filter(({ id }) => id !== name)
     .map(
       (other) =>
-        `warning: the authority of ${name} can certify ${hostOf(other)}, the host of ${other.id}. Hand it over only if the operator of ${name} owns that host`,
+        `the authority of ${name} can certify ${hostOf(other)}, the host of ${other.id}. Hand it over only if the operator of ${name} owns that host`,
     );
 }
 

@@ -20,8 +20,6 @@ import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 import { CliError } from '../cli-error.ts';
 import { ETCD_PORT } from '../flags.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
-import { keyPrefixWarnings } from '../output/configuration.ts';
-import { joinLines } from '../output/text.ts';
 import type { CliRuntime } from '../runtime.ts';
 import { GENESIS_FILE, displayPath } from './files.ts';
 import type { ClusterSetupPlan } from './plan.ts';
@@ -43,18 +41,18 @@ export function generatePlannedCluster(plan: ClusterSetupPlan): GeneratedCluster
  * @throws CliError `usage` if the plan makes no valid genesis, `environment` if the directory cannot be written
  */
 export async function createClusterFiles(
-  { cwd, err }: CliRuntime,
+  { cwd }: CliRuntime,
   directory: string,
   plan: ClusterSetupPlan,
-  extend?: (staging: string, cluster: GeneratedCluster) => Promise<void>,
+  cluster: GeneratedCluster = generatePlannedCluster(plan),
+  extend?: (staging: string) => Promise<void>,
   finish?: () => Promise<void>,
 ): Promise<Genesis> {
-  const cluster = generatePlannedCluster(plan);
   const shown = displayPath(directory, cwd);
   try {
     await createDirectoryAtomically(directory, GENESIS_FILE, async (staging) => {
       await writeClusterFiles(staging, cluster);
-      await extend?.(staging, cluster);
+      await extend?.(staging);
       if (plan.trustDomain !== undefined) {
         // Loaded on demand, because most clusters have no certificates.
         const { issueMissingTlsCerts } = await import('./certificates.ts');
@@ -85,7 +83,6 @@ export async function createClusterFiles(
       hint: 'name another directory, or check its permissions and free space',
     });
   }
-  await err.write(joinLines(keyPrefixWarnings(null, cluster.genesis.configuration)));
   return cluster.genesis;
 }
 

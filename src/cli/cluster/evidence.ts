@@ -9,6 +9,7 @@ import { nativeDigest, bestNativeEd25519 } from '../../platform/native-crypto.ts
 import { CliError } from '../cli-error.ts';
 import { readLines, type InputLine } from '../input/lines.ts';
 import { openInput } from '../input/source.ts';
+import type { CliContext } from '../command.ts';
 import type { CliRuntime } from '../runtime.ts';
 import type { ClusterFiles } from './files.ts';
 import type { CliSession } from './session.ts';
@@ -30,15 +31,15 @@ export async function fetchEvidence(session: CliSession): Promise<ClusterEvidenc
   };
 }
 
-export async function warnIfNodesUnreachable(
+export function warnIfNodesUnreachable(
   { cluster }: ClusterEvidence,
-  { err }: CliRuntime,
-): Promise<void> {
+  { warnings }: CliContext,
+): void {
   const { reports, nodes } = cluster;
   if (reports.size < nodes.length)
-    await err.write(
-      `only ${reports.size} of ${nodes.length} nodes answered, so evidence held by the others is missing\n`,
-    );
+    warnings.add([
+      `only ${reports.size} of ${nodes.length} nodes answered, so evidence held by the others is missing`,
+    ]);
 }
 
 /** @throws CliError `not-found` if the cluster runs plain Raft, which has no evidence */
@@ -58,7 +59,7 @@ export async function fetchProvenEvidence(session: CliSession): Promise<readonly
       retryable: true,
     });
   requireEvidenceSupport(view);
-  await warnIfNodesUnreachable(view, session);
+  warnIfNodesUnreachable(view, session);
   return view.proven;
 }
 

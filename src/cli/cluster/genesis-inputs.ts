@@ -218,7 +218,7 @@ export function genesisWarnings(
   const fixed = hasSigner ? [] : ['without a signer or admin client, no change is possible'];
   const warnings = [...shared, ...fixed, ...addressWarnings(document.voters)];
   return [
-    ...warnings.map((warning) => `warning: ${warning}`),
+    ...warnings,
     ...keyPrefixWarnings(null, configuration),
     ...faultToleranceWarnings(document.protocol, document.voters.length),
   ];

@@ -86,15 +86,13 @@ export async function prepareJoinInstructions(
     uncertifiedInstructions(request, needsCertificate ? file : null, session, isInForce);
   if (!needsCertificate || !existsSync(path.join(directory, ROOT_KEY_FILE))) return without;
   const order = await readJoinCertificateRequest(directory, request, file);
+  session.warnings.add(sharedHostWarnings(order.candidate, session.client.known));
   return async (isInForce) => {
     if (!isInForce) return without(false);
     const target = csrResponsePath(directory, request.name);
     // Keeps the file's earlier certificates, because a node and its client have the same name, and so share this file.
     await writePem(target, await signCertRequest(order), await earlierAnswer(target));
-    return [
-      ...sharedHostWarnings(order.candidate, session.client.known),
-      copyFilesInstruction(request, session, target),
-    ];
+    return [copyFilesInstruction(request, session, target)];
   };
 }
 

@@ -1,20 +1,12 @@
 /** B3: compares a restored cluster with the old one, before `restore` writes anything. */
-import { existsSync, statSync } from 'node:fs';
-import path from 'node:path';
-import { BACKUP_PROOF_FILE, UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import { changeSpaceLimits } from '../../base/space-limit.ts';
-import { formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
-import { memberOf, type Configuration } from '../../consensus/model/configuration.ts';
+import { formatList, shellQuote } from '../../base/text.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
-import { ROOT_KEY_FILE } from '../../network/certificates/files.ts';
-import { isDirectoryOfCluster } from '../../server/restore/old-cluster.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
-import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
-import { SEALING_DIRECTORY } from '../../storage/key-files.ts';
-import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { CliError } from '../cli-error.ts';
 import type { JsonFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags } from '../flags.ts';
 import type { GenesisInputs, GenesisSettings } from './genesis-inputs.ts';
@@ -47,16 +39,6 @@ export function inheritedSettings(
     limits: changeSpaceLimits(configuration.limits, flags.limits ?? []),
     parameters: parametersFromFlags(flags, configuration.parameters),
   };
-}
-
-/** The configurations that the old cluster's directory (`old`) records, and the source lacks. The newest is last. */
-export async function laterConfigurations(
-  source: RestoreSource,
-  old: string,
-): Promise<ConfigurationList> {
-  if (!(await isDirectoryOfCluster(source, old))) return [];
-  const { proofs } = await readEpochsFileLeniently(old, source.genesis);
-  return listConfigurations(source.genesis, proofs).slice(source.configuration.epoch + 1);
 }
 
 /**
@@ -164,61 +146,7 @@ export function lostNodeClientWarnings(
   if (lost.length === 0) return [];
   const flags = lost.map(({ name, role }) => `--client ${shellQuote(`${name}:${role}`)}`);
   return [
-    `warning: no file has the etcd client of ${formatList(lost.map(({ name }) => name))}, and a node without one cannot start with ` +
+    `no file has the etcd client of ${formatList(lost.map(({ name }) => name))}, and a node without one cannot start with ` +
       `--etcd. Its party adds it: tangaroa join DIRECTORY --client NODE >> FILE. Then all parties run this with ${flags.join(' ')}`,
-  ];
-}
-
-/**
- * W1: a restore gives each node the role of the client with its name. A joining node chooses that name, so this warns if
- * the client was there first.
- */
-export function takenClientNameWarnings({
-  genesis,
-  epochs,
-  configuration,
-}: RestoreSource): readonly string[] {
-  if (genesis.document.service !== 'etcd') return [];
-  const history = listConfigurations(genesis, epochs.proofsAfter(0 as Epoch));
-  return configuration.voters.flatMap((id) => {
-    const beforeJoining = history.findLast((each) => memberOf(each, id) === null);
-    const [former, current] = [beforeJoining, configuration].map((each) =>
-      each?.clients.find(({ name }) => name === id),
-    );
-    if (former === undefined || current === undefined) return [];
-    return [
-      `warning: the client ${id} is older than the node ${id}, but a restore treats it as that node's own. Let the node's operator hold the new clients/${id}.key only if it should have the role ${current.role}`,
-    ];
-  });
-}
-
-/** A backup has no secret keys. If one is given as `--cluster` (`old`), the restore copies any that were put into it. */
-export function plantedKeyWarnings(old: string): readonly string[] {
-  const found = [SEALING_DIRECTORY, ROOT_KEY_FILE].filter((name) =>
-    existsSync(path.join(old, name)),
-  );
-  const proof = path.join(old, BACKUP_PROOF_FILE);
-  if (found.length === 0 || !existsSync(proof) || !statSync(proof).isFile()) return [];
-  return [
-    `warning: --cluster is a backup, and somebody has added ${formatList(found)} to it. The creator of these keys can read the values that they seal, or issue certificates. Unless they are yours, remove them, and restore into another directory`,
-  ];
-}
-
-export function machineWarning({ ownMachine }: RestoreSource): readonly string[] {
-  if (ownMachine === undefined) return [];
-  return [
-    `warning: only a program with the state machine "${sanitizeRemoteText(ownMachine)}" can start the new nodes. ${UNSIGNED_MACHINE_FILE_WARNING}`,
-  ];
-}
-
-/** W1, X4: a restored cluster has the newest format version, and earlier releases cannot read its genesis document. */
-export function formatVersionWarning({ genesis }: RestoreSource): readonly string[] {
-  const { service = 'key-value', edition = 1 } = genesis.document;
-  const newest = NEWEST_FORMAT_VERSION[service];
-  if (edition === newest) return [];
-  const programs =
-    service === 'etcd' ? 'nodes, gateways and Tangaroa clients' : 'nodes and clients';
-  return [
-    `warning: the new cluster has format version ${newest} instead of ${edition}, which locks out ${programs} older than ${NEWEST_FORMAT_RELEASE[service]}. Upgrade them first`,
   ];
 }

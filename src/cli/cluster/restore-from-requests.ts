@@ -12,6 +12,7 @@ import {
   verifyRestoreSignatures,
   type RestoreSignatures,
 } from '../../backup/restore-proposal.ts';
+import type { ReplayListeners } from '../../backup/replay-chain.ts';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { sourceKindOf } from '../../backup/special-files.ts';
 import { fromHex, toHex, shortHex } from '../../base/bytes.ts';
@@ -83,7 +84,7 @@ interface ReceivedLine extends SignatureLine {
   readonly location: string;
 }
 
-export interface RestoreDirectories {
+interface RestoreDirectories {
   readonly target: string;
   /** The directory of the old cluster, from which client keys and sealing keys are copied. */
   readonly old: string;
@@ -106,7 +107,7 @@ export async function restoreFromJoinRequests(
       hint: 'run tangaroa join in a new directory, and name that with --to',
     });
   await using line = new ProgressLine(err);
-  const origin = await buildOrigin(cli, source, line);
+  const origin = await source.origin(replayListeners(cli, line));
   // V1: the seed makes the cluster id depend on the restored data. A party that repeats the command with other data
   // then signs for another cluster, which is not equivocation.
   const seed = `${origin.genesis.clusterId} ${origin.last.hash} ${origin.machine}`;
@@ -154,14 +155,14 @@ export async function restoreFromJoinRequests(
   const certified = certifyRestoreProposal(founding, [...consents.values()]);
   const missing = quorumSize(genesis.document.voters.length) - consents.size;
   await err.write(describeCluster(home, genesis, [certified.proof], err.style).text);
-  await err.write(
-    joinLines([
-      ...genesisWarnings(parties, genesis),
-      ...[...others.values()].map((each) => disagreement(own, each)),
-      ...(isRepeated ? [] : changedFingerprintWarning(own, ownLines, equal)),
-      `${formatList([...consents.keys()].sort())} signed the state after ${own.after}`,
-    ]),
-  );
+  cli.warnings.add([
+    ...genesisWarnings(parties, genesis),
+    ...[...others.values()].map((each) => disagreement(own, each)),
+    ...(isRepeated ? [] : changedFingerprintWarning(own, ownLines, equal)),
+  ]);
+  await printSteps(cli, [
+    `${formatList([...consents.keys()].sort())} signed the state after ${own.after}`,
+  ]);
   const again = `${COMPARE_FINGERPRINT_STEP}. If all match, append the line on standard output to your file, send that to all other parties, and run this again with their new files`;
   if (missing > 0) return printSteps(cli, [`more signatures are needed: ${missing}`, again]);
   // The other signatures may all be the forwarder's, so nothing is completed before the party could compare.
@@ -176,24 +177,16 @@ export async function restoreFromJoinRequests(
   await printSteps(cli, [...notes, 'that is a quorum', startStep(cli, home)]);
 }
 
-/** Builds the state from which the new cluster starts, and prints the warnings of a replay. */
-export async function buildOrigin(
-  { err }: CliContext,
-  source: RestoreSource,
-  line: ProgressLine,
-): Promise<RestoreInput> {
-  const warnings: string[] = [];
-  const origin = await source.origin({
+export function replayListeners({ warnings }: CliContext, line: ProgressLine): ReplayListeners {
+  return {
     onProgress: (entry, last) => void line.draw(() => `executed ${entry} of ${last} entries`),
-    onWarning: (text) => void warnings.push(`warning: ${text}`),
-  });
-  await line.clear();
-  if (warnings.length > 0) await err.write(joinLines(warnings));
-  return origin;
+    onWarning: (text) => warnings.add([text]),
+  };
 }
 
-function printSteps({ err }: CliContext, steps: readonly string[]): Promise<void> {
-  return err.write(joinLines(steps));
+async function printSteps({ err, warnings }: CliContext, steps: readonly string[]): Promise<void> {
+  await warnings.show();
+  await err.write(joinLines(steps));
 }
 
 function startStep({ program }: CliContext, { shown }: ParticipantKeyDirectory): string {
@@ -224,7 +217,7 @@ async function isComplete(
 
 /** Copies the party's keys from the old cluster's directory, and retires the old nodes. Returns notes to print. */
 async function takeOver(
-  { program }: CliContext,
+  { program, warnings }: CliContext,
   source: RestoreSource,
   { document, configuration: next }: Genesis,
   { target, old }: RestoreDirectories,
@@ -234,9 +227,10 @@ async function takeOver(
   await source.recovery?.retire();
   const run = invocationOf(program);
   if (isOld) return sealingStatusNotes(readSealingStatus({ directory: target }, next), run);
-  return [
-    'warning: this run has copied no client keys and no sealing keys. To get them, repeat it with your old directory as --cluster',
-  ];
+  warnings.add([
+    'this run has copied no client keys and no sealing keys. To get them, repeat it with your old directory as --cluster',
+  ]);
+  return [];
 }
 
 function refuseWithoutNode({ shown, keys }: ParticipantKeyDirectory): void {
@@ -275,7 +269,7 @@ function describeDifferences(own: SignatureLine, other: ReceivedLine): string {
 }
 
 function disagreement(own: SignatureLine, other: ReceivedLine): string {
-  return `warning: ${other.signer} signed a different restore proposal: ${describeDifferences(own, other)}`;
+  return `${other.signer} signed a different restore proposal: ${describeDifferences(own, other)}`;
 }
 
 /** `earlier` are the lines in the party's own name. */
@@ -287,7 +281,7 @@ function changedFingerprintWarning(
   const other = earlier.findLast((each) => !equal.includes(each));
   if (other === undefined) return [];
   return [
-    `warning: the fingerprint has changed since you signed, so your earlier comparison is void: ${describeDifferences(own, other)}`,
+    `the fingerprint has changed since you signed, so your earlier comparison is void: ${describeDifferences(own, other)}`,
   ];
 }
 

@@ -46,8 +46,7 @@ export async function checkBackupMatchesCluster(
   const isCompared = unconfirmed.length === 0;
   const directory = dirname(await findGenesisFile(cli.flags.cluster, cli.cwd));
   const { replaced, warnings } = await checkFormerKeys(source, isCompared ? directory : null);
-  const all = [...unconfirmed, ...warnings];
-  return { isCompared, replaced, warnings: all.map((text) => `warning: ${text}`) };
+  return { isCompared, replaced, warnings: [...unconfirmed, ...warnings] };
 }
 
 async function compareGenesis(

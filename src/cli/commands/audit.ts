@@ -153,13 +153,8 @@ async function audit(cli: CliContext<ClusterFlags & JsonFlags>, directory: strin
   ]);
   const verdict = `${verifiedLabel(cli.out)}: ${text}`;
   const uncounted = 'node' in audited ? audited.uncounted : null;
-  const notes = [...warnings, ...(uncounted === null ? [] : [`warning: ${shown}: ${uncounted}`])];
-  await printResult(
-    cli,
-    { directory: shown, ...fields, ...cluster, warnings: notes },
-    verdict,
-    notes,
-  );
+  cli.warnings.add([...warnings, ...(uncounted === null ? [] : [`${shown}: ${uncounted}`])]);
+  await printResult(cli, { directory: shown, ...fields, ...cluster, warnings: [] }, verdict);
 }
 
 export function registerCliCommands(program: CliCommand): void {

@@ -87,8 +87,8 @@ async function create(cli: CliContext<CreateFlags>): Promise<void> {
       : [
           `made certificates in ${shown}: copy <node>/tls into each node's data directory, and`,
           'clients/<name>.pem and ca.pem to those who have the keys of clients. Keep ca.key offline.',
-          ...trustDomainWarnings(cli.flags.trustDomain).map((text) => `warning: ${text}`),
         ];
+  if (made.length > 0) cli.warnings.add(trustDomainWarnings(cli.flags.trustDomain));
   await printResult(cli, { directory: shown, made }, joinLines(made), notes);
 }
 
@@ -134,8 +134,8 @@ async function issue(cli: CliContext<ClusterFlags>, file: string): Promise<void>
   refuseImpersonatingCsr(order.candidate, configuration, file);
   await cli.out.write(await signCertRequest(order));
   const where = hosts.length === 0 ? '' : ` at ${hosts.join(', ')}`;
-  const warnings = sharedHostWarnings(order.candidate, configuration);
-  await cli.err.write(joinLines([`certified ${name}${where}`, ...warnings]));
+  cli.warnings.add(sharedHostWarnings(order.candidate, configuration));
+  await cli.err.write(`certified ${name}${where}\n`);
 }
 
 async function accept(cli: CliContext, directory: string, file: string): Promise<void> {
@@ -145,9 +145,9 @@ async function accept(cli: CliContext, directory: string, file: string): Promise
   const answer = await readFile(path.resolve(cli.cwd, file));
   const ignored = await installCertificate(answer, file, { ca, own: issuer });
   for (const authority of ignored)
-    await cli.err.write(
-      `warning: ${file} also contains the certificate authority ${authority}, which stays untrusted because your root did not sign it\n`,
-    );
+    cli.warnings.add([
+      `${file} also contains the certificate authority ${authority}, which stays untrusted because your root did not sign it`,
+    ]);
   await renewNodeCertificates(home, name);
   await cli.err.write(`${name} has its certificates in ${path.join(directory, 'tls')}\n`);
 }

@@ -35,7 +35,6 @@ import {
   evidenceSummaryJson,
 } from '../output/evidence.ts';
 import { EvidenceWatchFormatter } from '../output/evidence-watch.ts';
-import { toJson } from '../output/encode.ts';
 import { pluralize, formatFields, joinLines, printResult, verifiedLabel } from '../output/text.ts';
 import { repeatUntilAborted } from '../stop.ts';
 
@@ -104,8 +103,8 @@ Examples:
 
 async function list(session: CliSession): Promise<void> {
   const view = await fetchEvidence(session);
+  warnIfNodesUnreachable(view, session);
   await printResult(session, evidenceListJson(view), evidenceTables(view, session.out.style));
-  await warnIfNodesUnreachable(view, session);
   if (view.cluster.reports.size === 0) throw new CliError('unavailable');
 }
 
@@ -127,7 +126,7 @@ function summary(evidence: HeldEvidence): string {
 function replacedKeyWarnings(line: number, replaced: readonly NodeId[]): readonly string[] {
   return replaced.map(
     (culprit) =>
-      `warning: line ${line}: the key with which ${culprit} signed has been replaced since. Anyone who has kept that key could have made this evidence later, and it says nothing of a newer key`,
+      `line ${line}: the key with which ${culprit} signed has been replaced since. Anyone who has kept that key could have made this evidence later, and it says nothing of a newer key`,
   );
 }
 
@@ -148,7 +147,7 @@ async function readEvidenceFile(
           hint: 'the evidence could not be verified, so it is not shown',
         },
       );
-    if (replaced.length > 0) await cli.err.write(joinLines(replacedKeyWarnings(number, replaced)));
+    cli.warnings.add(replacedKeyWarnings(number, replaced));
     all.push({ ...verdict.evidence, heldBy: [] });
   }
   return all;
@@ -192,7 +191,7 @@ async function exportEvidence(
   if (output === undefined) await out.write(text);
   if (file !== undefined) await writeNewFile(session, file, text);
   if (flags.json === true && output !== undefined)
-    return out.write(`${toJson({ file: file ?? null, pieces: chosen.length })}\n`);
+    return printResult(session, { file: file ?? null, pieces: chosen.length }, '');
   const where = file === undefined ? '' : ` to ${file}`;
   await err.write(
     chosen.length === 0
@@ -223,12 +222,8 @@ async function verify(cli: CliContext<ClusterFlags & JsonFlags>, file: string): 
     const text = isShown ? `line ${number}  ${verdictText(verdict, out)}\n` : '';
     const { ok, ...fault } = verdict;
     const fields = verdict.ok ? { ...evidenceSummaryJson(verdict.evidence), replaced } : fault;
-    await printResult(
-      cli,
-      { line: number, ok, ...fields },
-      text,
-      replacedKeyWarnings(number, replaced),
-    );
+    cli.warnings.add(replacedKeyWarnings(number, replaced));
+    await printResult(cli, { line: number, ok, ...fields }, text);
   }
   if (flags.json !== true) {
     const more = unreadable - UNREADABLE_SHOWN;

@@ -12,7 +12,6 @@ import { integerParser } from '../input/values.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
 import { pluralize, perSecondRate, printResult, formatSeconds } from '../output/text.ts';
 import { RecordProgressBar } from '../output/progress.ts';
-import type { CliRuntime } from '../runtime.ts';
 
 const PIPELINE = {
   inFlightMax: 2_048,
@@ -51,13 +50,13 @@ function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unk
  * @throws CliError the reason why the import stopped, with the line from which to continue
  */
 export async function importWithProgress(
-  runtime: CliRuntime,
+  runtime: CliContext,
   client: TangaroaClient,
   source: InputSource,
   fromLine = 1,
 ): Promise<Readonly<Record<'records' | 'bytes' | 'elapsedMs' | 'recordsPerSecond', number>>> {
   const startedMs = performance.now();
-  const { err, stop } = runtime;
+  const { err, stop, warnings } = runtime;
   await using progress = new RecordProgressBar(err);
   const result = await importRecords(
     { fromLine, ...PIPELINE },
@@ -72,9 +71,9 @@ export async function importWithProgress(
   if (result.failure !== null) throw withResumeHint(result);
   const { records, bytes, lines } = result;
   if (fromLine > lines + 1)
-    await err.write(
-      `warning: ${source.name} has ${pluralize(lines, 'line')}: --from-line ${fromLine} skips the whole file\n`,
-    );
+    warnings.add([
+      `${source.name} has ${pluralize(lines, 'line')}: --from-line ${fromLine} skips the whole file`,
+    ]);
   const elapsedMs = Math.round(performance.now() - startedMs);
   return { records, bytes, elapsedMs, recordsPerSecond: perSecondRate(records, elapsedMs) };
 }

@@ -44,6 +44,7 @@ import {
 import { JSON_FLAG, protocolFlag, serviceFlag, type JsonFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { printResult } from '../output/text.ts';
+import { keyPrefixWarnings } from '../output/configuration.ts';
 import { faultToleranceWarnings } from '../output/status.ts';
 
 const EXAMPLES = `
@@ -123,7 +124,8 @@ async function init(
     ...plainLinkWarnings(plan),
     ...trustDomainWarnings(trustDomain),
   ])
-    await cli.err.write(`warning: ${warning}. To correct it, remove ${shown} and run init again\n`);
+    cli.warnings.add([`${warning}. To correct it, remove ${shown} and run init again`]);
+  cli.warnings.add(keyPrefixWarnings(null, genesis.configuration));
   const { voters: nodes, clients: listed } = document;
   const fields = { directory: shown, clusterId, protocol, voters: nodes, clients: listed };
   const quorum = quorumSize(voters.length, faultModelOf(protocol));
@@ -183,13 +185,15 @@ async function initFromRequests(
     );
   const replaced = await saveGenesisAndEpochs(home, genesis, []);
   const { fields, text } = describeCluster(home, genesis, [], cli.out.style);
-  await printResult(cli, { directory: home.shown, ...fields }, text, [
+  cli.warnings.add([
     ...genesisWarnings(parties, genesis),
     ...(replaced === null
       ? []
       : [
-          `warning: this replaces the cluster ${replaced}, so your earlier comparison is void: ${genesisDifferences(genesis, former).join('; ') || 'the keys or the flags differ'}`,
+          `this replaces the cluster ${replaced}, so your earlier comparison is void: ${genesisDifferences(genesis, former).join('; ') || 'the keys or the flags differ'}`,
         ]),
+  ]);
+  await printResult(cli, { directory: home.shown, ...fields }, text, [
     `${COMPARE_FINGERPRINT_STEP}. If one differs, add --compare with its genesis.json to see why`,
     hasNode
       ? `once all fingerprints match: ${cli.program} start ${shellQuote(home.shown)}`

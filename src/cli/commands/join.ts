@@ -1,8 +1,9 @@
 /** `tangaroa join`. */
 import { InvalidArgumentError, Option } from 'commander';
+import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { shortHex } from '../../base/bytes.ts';
-import { configurationOfEntry } from '../../consensus/model/entry.ts';
+import { equalBytes, shortHex } from '../../base/bytes.ts';
+import { mayWrite } from '../../base/role.ts';
 import { isNodeId } from '../../consensus/model/ids.ts';
 import { parseUserAddress } from '../../network/user-address.ts';
 import { clientCertificateFile, nodeTlsFiles } from '../../network/certificates/files.ts';
@@ -13,7 +14,7 @@ import { describeDialError } from '../../network/web-socket.ts';
 import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import type { KeyFile } from '../../wire/key-file.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
-import { clientKeyFile } from '../../storage/key-files.ts';
+import { clientKeyFile, SEALING_DIRECTORY } from '../../storage/key-files.ts';
 import { displayPath } from '../cluster/files.ts';
 import {
   describeCluster,
@@ -21,17 +22,20 @@ import {
   saveGenesisAndEpochs,
   openParticipantDirectory,
   keysNotInConfiguration,
+  type ParticipantKeyDirectory,
 } from '../cluster/participant-directory.ts';
 import {
   readOrCreateKey,
   formatKeyCreationTime,
   signJoinRequest,
 } from '../cluster/join-request.ts';
+import { listConfigurations, type ConfigurationList } from '../cluster/members.ts';
 import { normalizeNodeAddress, parseAddressArgument } from '../cluster/plan.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { parseClientName } from '../input/clients.ts';
 import { singleValue } from '../input/values.ts';
+import { sealingKeysLeftBehind } from '../output/configuration.ts';
 import { toJson } from '../output/encode.ts';
 import { joinLines } from '../output/text.ts';
 import type { CliRuntime } from '../runtime.ts';
@@ -104,7 +108,7 @@ async function joinClient(runtime: CliRuntime, directory: string, name: string):
 }
 
 /** G5: fetches the genesis document and the epoch proofs from a node. `from` has the form `host:port/fingerprint`. */
-async function joinFrom(runtime: CliRuntime, directory: string, from: string): Promise<void> {
+async function joinFrom(runtime: CliContext, directory: string, from: string): Promise<void> {
   const [, address, expected] = /^(.+)\/([0-9a-f]{64})$/u.exec(from.trim().toLowerCase()) ?? [];
   if (address === undefined || expected === undefined)
     throw new CliError('usage', '--from is not host:port/fingerprint, with 64 hexadecimal digits', {
@@ -129,18 +133,35 @@ async function joinFrom(runtime: CliRuntime, directory: string, from: string): P
   const { genesis, epochs } = files.value;
   const former = await saveGenesisAndEpochs(home, genesis, epochs);
   await runtime.out.write(describeCluster(home, genesis, epochs, runtime.out.style).text);
-  const unlisted = keysNotInConfiguration(
-    home,
-    configurationOfEntry((epochs.at(-1) ?? genesis).entry),
-  );
-  const notes = [
-    ...(former === null ? [] : [`these files replace those of the cluster ${former}`]),
-    ...unlisted.map(
+  const history = listConfigurations(genesis, epochs);
+  const newest = history.at(-1) ?? genesis.configuration;
+  if (former !== null)
+    await runtime.err.write(`these files replace those of the cluster ${former}\n`);
+  runtime.warnings.add([
+    ...keysNotInConfiguration(home, newest).map(
       ({ kind, name }) =>
-        `warning: the fetched files do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
+        `the fetched files do not list the key of the ${kind} ${name} in ${home.shown}. Once it is added, run this again with the new fingerprint`,
     ),
-  ];
-  await runtime.err.write(joinLines(notes));
+    ...lostSealingKeyWarnings(home, history),
+  ]);
+}
+
+/** Q4: warns if a client that may write had another key before, and its new directory has no sealing keys. */
+function lostSealingKeyWarnings(
+  { directory, keys }: ParticipantKeyDirectory,
+  history: ConfigurationList,
+): readonly string[] {
+  if (existsSync(path.join(directory, SEALING_DIRECTORY))) return [];
+  const earlier = history.flatMap(({ clients }) => clients);
+  return keys
+    .filter(({ kind }) => kind === 'client')
+    .filter(({ name, publicKey }) =>
+      earlier.some(
+        (each) =>
+          each.name === name && mayWrite(each.role) && !equalBytes(each.publicKey, publicKey),
+      ),
+    )
+    .map(({ name }) => sealingKeysLeftBehind(name));
 }
 
 function join(cli: CliContext<JoinFlags>, directory: string): Promise<void> {

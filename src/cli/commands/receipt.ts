@@ -70,13 +70,9 @@ async function verify(cli: CliContext<VerifyFlags>, file: string): Promise<void>
   const fields = { client, ...json, index, time, epoch, signers, replaced, voters };
   const holds = `${verifiedLabel(cli.out)}: ${client} ${summary}, in entry ${index} at ${time}`;
   const signed = `signed by ${formatList(signers)}, ${signers.length} of ${voters} voters of epoch ${epoch}`;
-  const warning = `warning: the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers could have forged this receipt. To be sure, ask for a new one: ${cli.asClient('get')} KEY --receipt FILE`;
-  await printResult(
-    cli,
-    fields,
-    joinLines([`${holds}; ${signed}`, ...details]),
-    replaced.length === 0 ? [] : [warning],
-  );
+  const warning = `the keys with which ${formatList(replaced)} signed have been replaced since. Anyone who has kept the keys of all signers could have forged this receipt. To be sure, ask for a new one: ${cli.asClient('get')} KEY --receipt FILE`;
+  if (replaced.length > 0) cli.warnings.add([warning]);
+  await printResult(cli, fields, joinLines([`${holds}; ${signed}`, ...details]));
 }
 
 export function registerCliCommands(program: CliCommand): void {

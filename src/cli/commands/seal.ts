@@ -1,13 +1,15 @@
 /** `tangaroa seal new|rotate|values`. */
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option } from 'commander';
 import { utf8 } from '../../base/bytes.ts';
 import { maxOf } from '../../base/collections.ts';
-import { formatHint, type Hint } from '../../base/hint.ts';
+import { formatHint, type Hint, type Invocation } from '../../base/hint.ts';
 import { limits } from '../../base/limits.ts';
 import { keyPrefixWarning } from '../../base/prefix.ts';
 import { isValidPrefix, KEY_PREFIX_SYNTAX } from '../../base/space-limit.ts';
-import { groupDigits, shellQuote } from '../../base/text.ts';
+import { formatList, groupDigits, shellQuote } from '../../base/text.ts';
 import { invocationOf } from '../invocation.ts';
 import { TangaroaError } from '../../client/errors.ts';
 import { bytesAsJsonField } from '../../client/readable.ts';
@@ -17,6 +19,9 @@ import type {
   SealValuesSummary,
   SealValuesOptions,
 } from '../cluster/seal-values.ts';
+import { parseAddress } from '../../network/address.ts';
+import { isLoopback } from '../../network/user-address.ts';
+import { NODE_KEY_FILE } from '../../storage/node-keys.ts';
 import {
   createSealingKeyFile,
   openSealer,
@@ -27,6 +32,7 @@ import { sortSealingKeys } from '../../wire/sealing-file.ts';
 import { CliError } from '../cli-error.ts';
 import { loadClusterFiles, displayPath, type ClusterFiles } from '../cluster/files.ts';
 import { withClient, type CliSession } from '../cluster/session.ts';
+import { fetchClusterStatus } from '../cluster/status.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import {
   clientFlags,
@@ -150,6 +156,8 @@ interface ClusterSealing {
   readonly sealed: readonly string[];
   /** The ids of the sealing keys that were used for the first page of values under the prefix. */
   readonly keyIds: readonly string[];
+  /** Where each node that has answered serves etcd clients. */
+  readonly etcdAddresses: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Returns null if the cluster cannot be queried: it is not running yet, or this directory has no client key. */
@@ -172,12 +180,42 @@ async function querySealing(
         throw error;
       },
     );
-    return { sealed, keyIds };
+    const isEtcd = session.cluster.genesis.document.service === 'etcd';
+    const reports = isEtcd ? [...(await fetchClusterStatus(session)).reports] : [];
+    return {
+      sealed,
+      keyIds,
+      etcdAddresses: new Map(reports.map(([id, { etcd = [] }]) => [id, etcd])),
+    };
   };
   return withClient(cli, 'local', query, { usesSealingKeys: false }).catch((error: unknown) => {
     if (error instanceof CliError && !cli.stop.aborted) return null;
     throw error;
   });
+}
+
+/** W21: warns of the nodes that cannot use the new key, because they serve etcd clients on other machines, or may do so. */
+function remotePortWarnings(
+  { directory, genesis, configuration }: ClusterFiles,
+  addresses: ClusterSealing['etcdAddresses'] | undefined,
+  run: Invocation,
+  prefix: string,
+): readonly string[] {
+  if (genesis.document.service !== 'etcd') return [];
+  const isRemote = (address: string): boolean => !isLoopback(parseAddress(address)?.host ?? '');
+  const ids = configuration.members.map(({ id }) => id);
+  const remote = ids.filter((id) => addresses?.get(id)?.some(isRemote));
+  const isHere = (id: string): boolean =>
+    [directory, path.join(directory, id)].some((home) =>
+      existsSync(path.join(home, NODE_KEY_FILE)),
+    );
+  const unknown = ids.filter((id) => addresses?.has(id) !== true && isHere(id));
+  if (remote.length + unknown.length === 0) return [];
+  const known = remote.length === 0 ? '' : `, such as ${formatList(remote)},`;
+  const flag = prefix === '' ? '--seal-all yes' : `--sealed ${shellQuote(prefix)}`;
+  return [
+    `a node whose etcd port listens beyond 127.0.0.1${known} never uses a sealing key: write through a gateway. If it finds this file in its data directory, or in the directory around it, it refuses these writes and its next start. Otherwise it stores plain values until you run: ${run.asAdmin('change set')} ${flag}`,
+  ];
 }
 
 interface NewFlags extends SealFlags, ClientFlags {
@@ -209,18 +247,21 @@ async function create(cli: CliContext<NewFlags>, given: string | undefined): Pro
   );
   const warning = prefix === '' ? null : keyPrefixWarning(prefix);
   const file = await createSealingKeyFile(cluster.directory, prefix).catch(refuse);
+  cli.warnings.add([
+    ...foreign.map(
+      (id) =>
+        `existing values use another sealing key, ${id}. To read them, ${MISSING_SEALING_KEY_ADVICE}`,
+    ),
+    ...(remote === null
+      ? ['the cluster did not answer; this prefix may already have a sealing key']
+      : []),
+    ...(warning === null ? [] : [warning]),
+    ...remotePortWarnings(cluster, remote?.etcdAddresses, cli, prefix),
+  ]);
   await printMade(cli, file, known, [
     `values ${describePrefix(prefix)} are sealed from now on. Copy this file to the same folder of your other`,
     'machines, and keep a copy offline: without it, the values are lost',
     `to seal the existing values: ${cli.asClient('seal values')} ${prefixArgument(prefix)}`,
-    ...foreign.map(
-      (id) =>
-        `warning: existing values use another sealing key, ${id}. To read them, ${MISSING_SEALING_KEY_ADVICE}`,
-    ),
-    ...(remote === null
-      ? ['note: the cluster did not answer; this prefix may already have a sealing key']
-      : []),
-    ...(warning === null ? [] : [`note: ${warning}`]),
   ]);
 }
 

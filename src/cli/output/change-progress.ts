@@ -8,9 +8,8 @@ import { describeConfigChanges } from '../../monitoring/health/configuration-cha
 import type { CliContext } from '../command.ts';
 import type { ConfigurationList } from '../cluster/members.ts';
 import type { JsonFlags } from '../flags.ts';
-import { changeWarnings } from './configuration.ts';
 import { ProgressLine } from './progress.ts';
-import { joinLines, printResult } from './text.ts';
+import { printResult } from './text.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 
 export function describeJoiningNode({ node, caughtUp, lacks }: Joining): string {
@@ -63,8 +62,6 @@ export class ChangeProgressPrinter extends ProgressLine {
     const fields = { step: type, epoch, ...(isUnreported ? { changes } : {}) };
     const text = isUnreported ? `epoch ${epoch}: ${changes.join('; ')}\n` : '';
     await printResult(this.#cli, fields, text);
-    if (type === 'epoch' && before && after)
-      await this.#cli.err.write(joinLines(changeWarnings(before, after)));
   }
 
   async #progress(nodes: readonly Joining[]): Promise<void> {

@@ -26,7 +26,7 @@ export function etcdMaintenanceWarnings(
   const roles = clients.filter(({ name }) => running.has(name)).map(({ role }) => role);
   if (warnings.length === 0 && !roles.some(mayCompact))
     warnings.push(
-      `warning: no running node compacts the history, so the state grows with every write, unless a gateway compacts it. ${ADVICE}`,
+      `no running node compacts the history, so the state grows with every write, unless a gateway compacts it. ${ADVICE}`,
     );
   // P4: a lease belongs to the first prefix that its program may write.
   const owners = new Set(
@@ -39,7 +39,7 @@ export function etcdMaintenanceWarnings(
   const named = unended.filter((prefix) => prefix !== '');
   if (named.length > 0 || (unended.length > 0 && roles.length === 0))
     warnings.push(
-      `warning: no running node ends ${describeLeases(roles.length === 0 ? [] : named)}, so they expire only while a gateway with that right runs. ${ADVICE}`,
+      `no running node ends ${describeLeases(roles.length === 0 ? [] : named)}, so they expire only while a gateway with that right runs. ${ADVICE}`,
     );
   return warnings;
 }

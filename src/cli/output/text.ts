@@ -25,7 +25,7 @@ export function formatFields(fields: JsonObject): string {
 
 /**
  * Prints a command's answer on standard output: with `--json` as one object on a line, otherwise as a text. `notes` are
- * for people, and go to standard error.
+ * for people, and go to standard error. `--json` omits them, so a warning belongs in `cli.warnings`.
  */
 export async function printResult(
   cli: CliContext<JsonFlags>,
@@ -33,8 +33,12 @@ export async function printResult(
   text: string,
   notes: readonly string[] = [],
 ): Promise<void> {
-  if (cli.flags.json === true) return cli.out.write(`${toJson(fields)}\n`);
+  if (cli.flags.json === true) {
+    const warnings = cli.warnings.take();
+    return cli.out.write(`${toJson(warnings.length === 0 ? fields : { ...fields, warnings })}\n`);
+  }
   await cli.out.write(text);
+  await cli.warnings.show();
   if (notes.length > 0) await cli.err.write(joinLines(notes));
 }
 

@@ -8,6 +8,7 @@ import path from 'node:path';
 import type { RestoreInput } from '../../backup/restore-input.ts';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import type { Role } from '../../base/role.ts';
+import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import {
   clientCertificateFile,
@@ -17,6 +18,8 @@ import {
 import { etcdCertificateFile } from '../../network/certificates/self-signed.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
 import { GENESIS_FILE_NAME, readGenesis } from '../../storage/data-directory.ts';
+import { DiskError } from '../../storage/disk-error.ts';
+import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import {
   clientKeyFile,
   CLIENTS_DIRECTORY,
@@ -25,7 +28,7 @@ import {
 } from '../../storage/key-files.ts';
 import { copySealingKeyFiles } from '../../storage/sealing-files.ts';
 import type { PlannedNode } from '../../storage/cluster-files.ts';
-import type { GenesisDocument } from '../../wire/genesis.ts';
+import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
 
 /** The genesis and the newest configuration of the old cluster, from which a restored cluster inherits. */
 export type ClusterToRestore = Pick<RestoreInput, 'genesis' | 'configuration'>;
@@ -64,14 +67,6 @@ export function changedClientIds(
     .filter(({ oldId, newId }) => oldId !== newId);
 }
 
-export function describeChangedClientIds(changed: readonly ChangedClientId[]): readonly string[] {
-  if (changed.length === 0) return [];
-  return [
-    'these clients get new ids. If your own state machine stores context.client.id, migrate its records:',
-    ...changed.map(({ name, oldId, newId }) => `  ${name}: ${oldId} becomes ${newId}`),
-  ];
-}
-
 /**
  * W1: returns a function that gives the role of each node's own client. An existing node keeps its client's role, or
  * gets null if it had no client. A new node's client is a writer.
@@ -98,6 +93,20 @@ export async function isDirectoryOfCluster(
 ): Promise<boolean> {
   const found = await readGenesis(path.join(directory, GENESIS_FILE_NAME)).catch(() => null);
   return found?.clusterId === genesis.clusterId;
+}
+
+/** The proofs of epochs in a directory. It has none if it belongs to another cluster, or cannot be read. */
+export async function readProofsIn(
+  directory: string,
+  genesis: Genesis,
+): Promise<readonly EpochProof[]> {
+  try {
+    return (await readEpochsFileLeniently(directory, genesis)).proofs;
+  } catch (error) {
+    // `checkFormerKeys` reports the error, if this is the cluster's directory.
+    if (error instanceof DiskError) return [];
+    throw error;
+  }
 }
 
 /**

@@ -13,9 +13,11 @@ import type { Machine } from '../../machine/api.ts';
 import type { RawMachine } from '../../machine/raw.ts';
 import { customStateMachineName } from '../../storage/data-directory.ts';
 import { createNodeStateMachine } from '../machine/hosted-machine.ts';
-import type { ClusterToRestore } from './old-cluster.ts';
+import { readProofsIn, type ClusterToRestore } from './old-cluster.ts';
 
 export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
+  /** The backup, or the directories of the nodes. */
+  readonly paths: readonly string[];
   /**
    * The name of the custom state machine; undefined for the built-in one of the cluster's service. No node has signed
    * this name.
@@ -26,6 +28,8 @@ export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
   readonly prefixes: readonly SignedPrefix[];
   /** The index of the last entry that the new cluster keeps. */
   readonly index: number;
+  /** The time of that entry. */
+  readonly timestamp: number;
   /** The last entry that voters have signed. In a backup, that is the last of all. */
   readonly signed: EntryHeader;
   /** The recovered logs of nodes; null for a backup. */
@@ -34,16 +38,23 @@ export interface RestoreSource extends ClusterToRestore, AsyncDisposable {
   origin(listeners?: ReplayListeners): Promise<RestoreInput>;
 }
 
+export interface RestoreSourceOptions {
+  /** The state machine that executes the nodes' logs, by default that of the cluster's service. */
+  readonly machine?: Machine | RawMachine | undefined;
+  /** The old cluster's directory. With it, entries after the end of their epoch are left out instead of refused (B4). */
+  readonly cluster?: string | undefined;
+}
+
 /**
  * Opens a backup or the directories of nodes. `scratch` is a directory for temporary copies, which is removed on
- * disposal. `machine` is the state machine that executes the nodes' logs, by default that of the cluster's service.
+ * disposal.
  *
  * @throws BackupError, DiskError, DamageError
  */
 export async function openRestoreSource(
   paths: readonly string[],
   scratch: string,
-  machine?: Machine | RawMachine,
+  { machine, cluster }: RestoreSourceOptions = {},
 ): Promise<RestoreSource> {
   const [first = ''] = paths;
   const kinds = await Promise.all(paths.map(sourceKindOf));
@@ -58,6 +69,8 @@ export async function openRestoreSource(
       );
     return {
       ...origin,
+      paths,
+      timestamp: origin.last.header.timestamp,
       ownMachine: own,
       index: origin.last.header.index,
       signed: origin.last.header,
@@ -73,11 +86,17 @@ export async function openRestoreSource(
       backup,
       'is a backup: give either one backup, or only data directories of nodes',
     );
-  const recovery = await openClusterRecovery(paths, scratch);
+  const recovery = await openClusterRecovery(
+    paths,
+    scratch,
+    cluster === undefined ? undefined : (of) => readProofsIn(cluster, of),
+  );
   const { genesis, choice } = recovery;
   const own = customStateMachineName(genesis.document.service, recovery.machine);
   return {
     genesis,
+    paths,
+    timestamp: choice.last.header.timestamp,
     ownMachine: own,
     configuration: choice.configuration,
     epochs: choice.epochs,

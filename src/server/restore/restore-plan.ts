@@ -1,0 +1,106 @@
+/** B3: what a restored cluster keeps, and how it is written. The command and the library share this. */
+import { existsSync } from 'node:fs';
+import type { ReplayListeners } from '../../backup/replay-chain.ts';
+import {
+  writeRestoredCluster,
+  type RestoredClusterOptions,
+} from '../../backup/restored-cluster.ts';
+import { roleHasPrivilege } from '../../base/role.ts';
+import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
+import { configurationOfEntry } from '../../consensus/model/entry.ts';
+import type { Epoch } from '../../consensus/model/ids.ts';
+import type {
+  GeneratedCluster,
+  NewClusterPlan,
+  PlannedClient,
+} from '../../storage/cluster-files.ts';
+import { clientKeyFile, readKeyFile } from '../../storage/key-files.ts';
+import {
+  clientsKeptByRestore,
+  copyClusterSecrets,
+  findClientBySecretKey,
+  nodeRolesKeptByRestore,
+  readProofsIn,
+  votersKeptByRestore,
+} from './old-cluster.ts';
+import type { RestoreSource } from './restore-source.ts';
+
+/** The old cluster, with new keys for its nodes and for `clients`, which replace old ones of the same name. */
+export function planRestore(
+  source: RestoreSource,
+  clients: readonly PlannedClient[] = [],
+): NewClusterPlan {
+  const { protocol, service, name } = source.genesis.document;
+  const { administrators, limits, sealed, encrypted, parameters } = source.configuration;
+  return {
+    protocol,
+    service,
+    name,
+    administrators,
+    limits,
+    sealed,
+    encrypted,
+    parameters,
+    voters: votersKeptByRestore(source),
+    clients,
+    known: clientsKeptByRestore(
+      source,
+      clients.map((each) => each.name),
+    ),
+    ownRole: nodeRolesKeptByRestore(source),
+  };
+}
+
+/**
+ * The configurations after the source's last proven one, the newest last. A log may end with a change in whose place the
+ * cluster has committed another, so that one does not count.
+ */
+export async function laterConfigurations(
+  { genesis, epochs, prefixes }: RestoreSource,
+  old: string,
+): Promise<readonly Configuration[]> {
+  const lists = prefixes.map((prefix) => prefix.epochs.proofsAfter(0 as Epoch));
+  return lists
+    .reduce((a, b) => (b.length > a.length ? b : a), await readProofsIn(old, genesis))
+    .slice(epochs.configuration.epoch)
+    .map(({ entry }) => configurationOfEntry(entry));
+}
+
+export function signersOf({ clients }: Configuration): readonly ClientRecord[] {
+  return clients.filter(({ role }) => roleHasPrivilege(role, 'signer'));
+}
+
+export interface RestoreSteps extends ReplayListeners {
+  /** The directory from which keys and the certificate authority are copied; null for none. */
+  readonly secrets: string | null;
+  /** The files that may hold the key which signs for the new cluster. Default: those of all administrators. */
+  readonly keyFiles?: readonly string[] | undefined;
+  /** The error if none of the files exists, or if the first has another key than that of the `signers`. */
+  readonly refuse: (code: 'no-key' | 'unknown-client' | 'forbidden', signers: string) => Error;
+  readonly onCopied?: RestoredClusterOptions['onProgress'];
+}
+
+/** Adds the old cluster's secrets and state to `staging`, which has the keys and the genesis of the new `cluster`. */
+export async function continueInto(
+  staging: string,
+  cluster: GeneratedCluster,
+  source: RestoreSource,
+  { secrets, keyFiles, refuse, onCopied, ...listeners }: RestoreSteps,
+): Promise<void> {
+  const { configuration, document } = cluster.genesis;
+  const made = [...cluster.clients, ...cluster.own].map(({ member }) => member.name);
+  const kept = document.clients.filter(({ name }) => !made.includes(name));
+  if (secrets !== null) await copyClusterSecrets(secrets, staging, kept);
+  const signers = signersOf(configuration);
+  const names = signers.map(({ name }) => name);
+  const listed = names.join(', ') || 'none is listed';
+  const file = (keyFiles ?? names.map((name) => clientKeyFile(staging, name))).find(existsSync);
+  if (file === undefined) throw refuse('no-key', listed);
+  const { secretKey } = await readKeyFile(file, 'client');
+  const client = findClientBySecretKey(secretKey, configuration.clients);
+  if (client === undefined) throw refuse('unknown-client', listed);
+  if (!signers.includes(client)) throw refuse('forbidden', listed);
+  const administrator = { id: client.id, secretKey };
+  const origin = await source.origin(listeners);
+  await writeRestoredCluster(staging, cluster, origin, { administrator, onProgress: onCopied });
+}

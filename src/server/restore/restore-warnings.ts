@@ -1,0 +1,303 @@
+/**
+ * B3: the warnings of a restore, for the command and the library. They name each protection that the new cluster loses.
+ * Where nothing shows what the old cluster had, they name what the new one lacks.
+ */
+import { existsSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { describeOmittedEntries } from '../../backup/lost-writes.ts';
+import { BACKUP_PROOF_FILE, UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
+import { formatAge, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
+import { memberOf, type Configuration } from '../../consensus/model/configuration.ts';
+import type { Epoch } from '../../consensus/model/ids.ts';
+import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import {
+  nodeTlsFiles,
+  ROOT_CERTIFICATE_FILE,
+  ROOT_KEY_FILE,
+} from '../../network/certificates/files.ts';
+import { countEpochsInFile } from '../../storage/epochs-file.ts';
+import { clientKeyFile, KeyFileError, SEALING_DIRECTORY } from '../../storage/key-files.ts';
+import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
+import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
+import { clientsKeptByRestore, type ChangedClientId } from './old-cluster.ts';
+import { laterConfigurations, signersOf } from './restore-plan.ts';
+import type { RestoreSource } from './restore-source.ts';
+
+export interface PlannedRestore {
+  readonly source: RestoreSource;
+  readonly next: Configuration;
+  /** The directory that the operator has named as that of the old cluster. */
+  readonly old: string;
+  /** The same, if secrets are copied from it; otherwise null. */
+  readonly secrets: string | null;
+  /** The new cluster's directory, and the command line's name, as messages show them. */
+  readonly shown: string;
+  readonly program: string;
+  /** Whether the new nodes get certificates. */
+  readonly isCertified: boolean;
+  /** Whether the caller has the source's custom state machine. */
+  readonly hasMachine: boolean;
+  /** The clients whose keys the caller makes, or has outside `secrets`. Null if each party keeps its own. */
+  readonly otherKeys: readonly string[] | null;
+  readonly clientIds: readonly ChangedClientId[];
+}
+
+/** The warnings, by the code with which the library emits them. */
+export async function restoreWarnings(
+  restore: PlannedRestore,
+): Promise<Readonly<Record<string, readonly string[]>>> {
+  const { source, hasMachine } = restore;
+  return {
+    TANGAROA_RESTORED_LOG: logWarnings(source),
+    TANGAROA_RESTORED_CLUSTER: [
+      ...(hasMachine ? [] : machineWarnings(source)),
+      ...formatVersionWarnings(source),
+      ...oldNodeWarnings(source),
+      ...standbyWarnings(restore),
+      ...(await laterChangeWarnings(restore)),
+      ...tlsWarnings(restore),
+      ...formerCertificateWarnings(restore),
+      ...sealingWarnings(restore),
+      ...signerWarnings(restore),
+      ...takenClientNameWarnings(source),
+      ...plantedKeyWarnings(restore),
+      ...clockWarnings(restore),
+    ],
+    TANGAROA_CLIENT_IDS: clientIdWarnings(restore),
+  };
+}
+
+function warnIf(holds: boolean, text: string): readonly string[] {
+  return holds ? [text] : [];
+}
+
+function logWarnings({ recovery }: RestoreSource): readonly string[] {
+  if (recovery === null) return [];
+  const { logs, choice, possibleLoss } = recovery;
+  return [
+    ...logs.flatMap(({ node, warnings }) => warnings.map((warning) => `${node}: ${warning}`)),
+    ...[choice, ...choice.others].flatMap(describeOmittedEntries),
+    ...(possibleLoss === null ? [] : [possibleLoss]),
+  ];
+}
+
+function oldNodeWarnings({ recovery }: RestoreSource): readonly string[] {
+  if (recovery === null) return [];
+  const { isQuorumMissing, missing, removed } = recovery;
+  return [
+    ...warnIf(
+      isQuorumMissing,
+      `${formatList(missing)} are a quorum of the old cluster, and could keep it running: never start them again`,
+    ),
+    ...removed.map(([directory, reason]) => `${directory} was already retired: ${reason}`),
+  ];
+}
+
+/** A genesis document lists only voters, so the new cluster has no standbys and no automatic replacement. */
+function standbyWarnings({ source, program }: PlannedRestore): readonly string[] {
+  const { members, voters, deadAfterMs, replacesConvicted } = source.configuration;
+  const others = members.map(({ id }) => id).filter((id) => !voters.includes(id));
+  const delay = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
+  const flags = [
+    ...(deadAfterMs === null ? [] : [`--dead-after ${delay(deadAfterMs)}`]),
+    ...(replacesConvicted ? ['--replace-convicted yes'] : []),
+  ];
+  return [
+    ...warnIf(
+      others.length > 0,
+      `the new cluster has no standbys or other non-voting nodes. Let ${formatList(others)} join again: ${program} member add --standby`,
+    ),
+    ...warnIf(
+      flags.length > 0,
+      `the new cluster does not replace voters automatically. To enable that again: ${program} change set ${flags.join(' ')}`,
+    ),
+  ];
+}
+
+function hasKeyOf({ secrets }: PlannedRestore, client: string): boolean {
+  return secrets !== null && existsSync(clientKeyFile(secrets, client));
+}
+
+/** Unless the operator repeats the changes that the source lacks, removed clients have access again. */
+async function laterChangeWarnings(restore: PlannedRestore): Promise<readonly string[]> {
+  const { source, old } = restore;
+  const newest = (await laterConfigurations(source, old)).at(-1);
+  const changes = newest === undefined ? [] : listConfigChanges(source.configuration, newest);
+  // Commands keep `epochs.json` current only where they have a key. The source's own file ends with the source.
+  const isInformed =
+    (newest ?? source.configuration).clients.some(({ name }) => hasKeyOf(restore, name)) &&
+    source.paths.every((each) => resolve(each) !== resolve(old)) &&
+    (await countEpochsInFile(old)) >= source.epochs.configuration.epoch;
+  return [
+    ...warnIf(
+      changes.length > 0,
+      `the new cluster lacks the later changes of nodes and clients. Repeat those that you still need: ${changes.join('; ')}`,
+    ),
+    ...warnIf(
+      !isInformed,
+      "without a current epochs.json in the old cluster's own directory, later changes are unknown: clients that were removed after the source, and keys that were replaced, work again. Check the list of clients",
+    ),
+  ];
+}
+
+/** Whether `secrets` has the keys of the founding clients, and so would have a certificate authority and sealing keys, too. */
+function isWholeDirectory(restore: PlannedRestore): boolean {
+  const { source, otherKeys } = restore;
+  const kept = clientsKeptByRestore(source, []).map(({ name }) => name);
+  const founders = source.configuration.clients
+    .filter(({ name, listed }) => listed === 0 && kept.includes(name))
+    .map(({ name }) => name);
+  return (
+    founders.some((name) => hasKeyOf(restore, name)) &&
+    founders.every((name) => hasKeyOf(restore, name) || otherKeys?.includes(name))
+  );
+}
+
+function tlsWarnings(restore: PlannedRestore): readonly string[] {
+  const { source, next, secrets, isCertified, program, shown } = restore;
+  if (isCertified) return [];
+  const hadAuthority = [...(secrets === null ? [] : [secrets]), ...source.paths]
+    .flatMap((each) => [join(each, ROOT_CERTIFICATE_FILE), nodeTlsFiles(each).ca])
+    .some(existsSync);
+  const effect = next.encrypted
+    ? 'browsers cannot connect, and --client-certificates has no effect'
+    : 'the new cluster has no TLS, and --client-certificates has no effect';
+  const create = `${program} cert create --cluster ${shellQuote(shown)}`;
+  const remedy =
+    restore.otherKeys === null
+      ? 'certify each one again (docs/tls.md)'
+      : `give them those of your own authority; or make sure that ${shown} has the old ${ROOT_CERTIFICATE_FILE} and ${ROOT_KEY_FILE}, and run: ${create}`;
+  if (hadAuthority)
+    return [
+      `the old cluster had a certificate authority, but the new nodes get no certificates: ${effect}. Before you start them, ${remedy}`,
+    ];
+  return warnIf(
+    !next.encrypted && !isWholeDirectory(restore),
+    `the new nodes get no certificates: ${effect}. If the old cluster had TLS, copy its ${ROOT_CERTIFICATE_FILE} and ${ROOT_KEY_FILE} into ${shown} before you start them, and run: ${create}`,
+  );
+}
+
+/** W14: only the history of epochs shows that a certificate without a key is older than its client's key. */
+function formerCertificateWarnings({
+  source: { genesis, epochs },
+  next,
+}: PlannedRestore): readonly string[] {
+  const names = next.clients.map(({ name }) => name).filter((name) => epochs.keyChanges.has(name));
+  return warnIf(
+    genesis.document.service === 'etcd' && !next.encrypted && names.length > 0,
+    `the new cluster forgets when ${formatList(names)} got a new key. If another authority certifies etcd clients, their older certificates work again: give these clients new keys`,
+  );
+}
+
+function sealedPrefixesIn(directory: string): readonly string[] {
+  try {
+    return readSealingKeyFiles(directory).map(({ prefix }) => prefix);
+  } catch (error) {
+    // The restore fails with this error if it has to copy these keys.
+    if (error instanceof KeyFileError) return [];
+    throw error;
+  }
+}
+
+/** Q4: without its key, nobody can read the values of a prefix, and its writes are plain unless the cluster refuses that. */
+function sealingWarnings(restore: PlannedRestore): readonly string[] {
+  const { source, next, secrets, shown } = restore;
+  const copied = secrets === null ? [] : sealedPrefixesIn(secrets);
+  const used = new Set([...next.sealed, ...source.paths.flatMap(sealedPrefixesIn)]);
+  const missing = [...used].filter((prefix) => !copied.includes(prefix));
+  const effect = `copy the folder '${SEALING_DIRECTORY}' there. Otherwise sealed values cannot be read, and new ones are plain, or refused`;
+  if (missing.length > 0)
+    return [
+      `${shown} gets no sealing key for ${formatList(missing.map((each) => each || 'all keys'))}. If you have it, ${effect}`,
+    ];
+  return warnIf(
+    copied.length === 0 && restore.otherKeys !== null && !isWholeDirectory(restore),
+    `${shown} gets no sealing keys. If you had any, ${effect}`,
+  );
+}
+
+/** G3: a restore needs one administrator, but each later change needs as many as before. */
+function signerWarnings(restore: PlannedRestore): readonly string[] {
+  const { next, otherKeys } = restore;
+  if (otherKeys === null || next.administrators < 2) return [];
+  const names = signersOf(next).map(({ name }) => name);
+  const absent = names.filter((name) => !otherKeys.includes(name) && !hasKeyOf(restore, name));
+  return warnIf(
+    names.length - absent.length < next.administrators,
+    `${next.administrators} administrators must sign each change, and no key of ${formatList(absent)} is here. If too many are lost, nobody can ever change the new cluster: then restore with --client NAME:admin for each lost key`,
+  );
+}
+
+/**
+ * W1: a restore gives each node the role of the client with its name. A joining node chooses that name, so this warns if
+ * the client was there first.
+ */
+function takenClientNameWarnings({
+  genesis,
+  epochs,
+  configuration,
+}: RestoreSource): readonly string[] {
+  if (genesis.document.service !== 'etcd') return [];
+  const history = Array.from({ length: epochs.configuration.epoch + 1 }, (_, epoch) =>
+    epochs.configurationOf(epoch as Epoch),
+  );
+  return configuration.voters.flatMap((id) => {
+    const beforeJoining = history.findLast((each) => memberOf(each, id) === null);
+    const [former, current] = [beforeJoining, configuration].map((each) =>
+      each?.clients.find(({ name }) => name === id),
+    );
+    if (former === undefined || current === undefined) return [];
+    return [
+      `the client ${id} is older than the node ${id}, but a restore treats it as that node's own. Let the node's operator hold the new clients/${id}.key only if it should have the role ${current.role}`,
+    ];
+  });
+}
+
+/** A backup has no secret keys. If one is given as the old cluster's directory, the restore copies any that were put into it. */
+function plantedKeyWarnings({ secrets }: PlannedRestore): readonly string[] {
+  if (secrets === null) return [];
+  const found = [SEALING_DIRECTORY, ROOT_KEY_FILE].filter((name) =>
+    existsSync(join(secrets, name)),
+  );
+  const proof = join(secrets, BACKUP_PROOF_FILE);
+  return warnIf(
+    found.length > 0 && existsSync(proof) && statSync(proof).isFile(),
+    `--cluster is a backup, and somebody has added ${formatList(found)} to it. The creator of these keys can read the values that they seal, or issue certificates. Unless they are yours, remove them, and restore into another directory`,
+  );
+}
+
+function machineWarnings({ ownMachine }: RestoreSource): readonly string[] {
+  if (ownMachine === undefined) return [];
+  return [
+    `only a program with the state machine "${sanitizeRemoteText(ownMachine)}" can start the new nodes. ${UNSIGNED_MACHINE_FILE_WARNING}`,
+  ];
+}
+
+/** W1, X4: a restored cluster has the newest format version, and earlier releases cannot read its genesis document. */
+function formatVersionWarnings({ genesis }: RestoreSource): readonly string[] {
+  const { service = 'key-value', edition = 1 } = genesis.document;
+  const newest = NEWEST_FORMAT_VERSION[service];
+  const programs =
+    service === 'etcd' ? 'nodes, gateways and Tangaroa clients' : 'nodes and clients';
+  return warnIf(
+    edition !== newest,
+    `the new cluster has format version ${newest} instead of ${edition}, which locks out ${programs} older than ${NEWEST_FORMAT_RELEASE[service]}. Upgrade them first`,
+  );
+}
+
+function clockWarnings({ source, next }: PlannedRestore): readonly string[] {
+  const aheadMs = source.timestamp - Date.now();
+  if (aheadMs <= next.parameters.clockDriftMs) return [];
+  return [
+    `the old log's time is ${formatAge(aheadMs)} ahead of this clock. The new log begins at the present time; values keep their expiry times`,
+  ];
+}
+
+/** The records of the built-in services do not depend on ids. */
+function clientIdWarnings({ source, clientIds }: PlannedRestore): readonly string[] {
+  const lines = clientIds.map(({ name, oldId, newId }) => `\n  ${name}: ${oldId} becomes ${newId}`);
+  return warnIf(
+    source.ownMachine !== undefined && lines.length > 0,
+    `these clients get new ids. If your own state machine stores context.client.id, migrate its records:${lines.join('')}`,
+  );
+}
