@@ -148,6 +148,8 @@ const BY_METHOD: Record<string, Operation['run']> = {
   'Auth.authenticate': () => refused([CODES.failedPrecondition], 'Auth.authenticate', {}),
   'Auth.authDisable': () => call('Auth.authDisable'),
   'Auth.authStatus': () => call('Auth.authStatus'),
+  'Auth.userList': () => call('Auth.userList'),
+  'Auth.roleList': () => call('Auth.roleList'),
   'Lock.lock': (caller) => call('Lock.lock', { name: nameOf('held', caller), lease: LEASE }),
   'Lock.unlock': async (caller) => {
     const lock = await call('Lock.lock', { name: nameOf('lock', caller), lease: LEASE });
@@ -162,13 +164,14 @@ const BY_METHOD: Record<string, Operation['run']> = {
   'Health.check': () => call('Health.check'),
   'Health.watch': () => visit('Health.watch', {}),
 };
-const UNIMPLEMENTED = [...METHODS.keys()].filter((name) => !(name in BY_METHOD));
+/** These are unimplemented, or find no user or role. */
+const REFUSED = [...METHODS.keys()].filter((name) => !(name in BY_METHOD));
 const TIMED_OUT = [CODES.deadlineExceeded, CODES.unavailable];
 const BRIEF = { 'grpc-timeout': '20m' };
 
 const OTHERS: Record<string, Operation['run']> = {
-  'the unimplemented methods': () =>
-    refused([CODES.unimplemented], UNIMPLEMENTED[turn++ % UNIMPLEMENTED.length]!, {}),
+  'the methods that always fail': () =>
+    refused([CODES.unimplemented, CODES.failedPrecondition], REFUSED[turn++ % REFUSED.length]!, {}),
   'a serializable list': () =>
     call('KV.range', { key, range_end: Buffer.of(0), limit: 2, serializable: true }),
   'a refused put': () => refused([CODES.notFound], 'KV.put', { key, value, lease: 99 }),

@@ -38,6 +38,9 @@ export interface AdministrationDeps {
   readonly time: ServerClock;
 }
 
+const noUser = (): Promise<never> => Promise.reject(etcdError('user-not-found'));
+const noRole = (): Promise<never> => Promise.reject(etcdError('role-not-found'));
+
 export function createAdminServices(deps: AdministrationDeps): EtcdServices {
   const header = async (
     freshness: ReadFreshness = 'known',
@@ -75,6 +78,18 @@ export function createAdminServices(deps: AdministrationDeps): EtcdServices {
       authDisable: () => header(),
       // After this error, clients that have a password continue without authentication.
       authenticate: () => Promise.reject(etcdError('auth-not-enabled')),
+      // W15: the answers of an etcd without users and roles. Some clients list the roles to test their connection.
+      userList: () => header(),
+      roleList: () => header(),
+      userGet: noUser,
+      userDelete: noUser,
+      userChangePassword: noUser,
+      userGrantRole: noUser,
+      userRevokeRole: noUser,
+      roleGet: noRole,
+      roleDelete: noRole,
+      roleGrantPermission: noRole,
+      roleRevokePermission: noRole,
     },
     Health: {
       check: async ({ service }: InboundProto<'HealthCheckRequest'>) => {

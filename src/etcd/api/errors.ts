@@ -19,6 +19,8 @@ const ERRORS = {
   'lease-exists': ['FAILED_PRECONDITION', 'lease already exists'],
   'ttl-too-large': ['OUT_OF_RANGE', 'too large lease TTL'],
   'auth-not-enabled': ['FAILED_PRECONDITION', 'authentication is not enabled'],
+  'user-not-found': ['FAILED_PRECONDITION', 'user name not found'],
+  'role-not-found': ['FAILED_PRECONDITION', 'role name not found'],
   forbidden: ['PERMISSION_DENIED', 'permission denied'],
   'not-sealed': [
     'FAILED_PRECONDITION',

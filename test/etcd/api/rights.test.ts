@@ -77,6 +77,8 @@ describe('over TLS', () => {
     ['an election', 'Leader', { name: 'b/election' }, 'yes yes yes'],
     ['the members', 'MemberList', {}, 'yes yes yes'],
     ['alarms', 'Alarm', {}, 'yes yes yes'],
+    ['the users', 'UserList', {}, 'yes yes yes'],
+    ['the roles', 'RoleList', {}, 'yes yes yes'],
     ['any other call', 'AuthDisable', {}, 'no no no'],
   ])('P5: %s: %s', async (_, method, request, expected) => {
     const answers: string[] = [];

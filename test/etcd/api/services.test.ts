@@ -92,6 +92,23 @@ test('calls for features that Tangaroa offers in another way are unimplemented',
   });
 });
 
+test('W15: the calls for users and roles answer like an etcd that has none', async () => {
+  await using stage = await EtcdApiFixture.open();
+  for (const name of ['UserList', 'RoleList'])
+    expect(await stage.call(name)).toEqual({ header: { revision: '1' } });
+  const FAILED_PRECONDITION = 9;
+  const calls = {
+    user: ['UserGet', 'UserDelete', 'UserChangePassword', 'UserGrantRole', 'UserRevokeRole'],
+    role: ['RoleGet', 'RoleDelete', 'RoleGrantPermission', 'RoleRevokePermission'],
+  };
+  for (const [kind, names] of Object.entries(calls))
+    for (const name of names)
+      expect(await stage.call(name), name).toEqual({
+        code: FAILED_PRECONDITION,
+        details: `etcdserver: ${kind} name not found`,
+      });
+});
+
 test('W15: without a quorum, the calls of `etcdctl endpoint health` fail, even if the role denies its read', async () => {
   const read = (): Promise<never> => Promise.reject(clientError('no-quorum', 'no quorum'));
   await using stage = await EtcdApiFixture.open(null, () => ({ read }));

@@ -68,14 +68,14 @@ service Auth {
   rpc Authenticate(Empty) returns (Empty) { option (http) = "/auth/authenticate"; }
   rpc UserAdd(Empty) returns (Empty) { option (http) = "/auth/user/add"; }
   rpc UserGet(Empty) returns (Empty) { option (http) = "/auth/user/get"; }
-  rpc UserList(Empty) returns (Empty) { option (http) = "/auth/user/list"; }
+  rpc UserList(Empty) returns (HeaderResponse) { option (http) = "/auth/user/list"; }
   rpc UserDelete(Empty) returns (Empty) { option (http) = "/auth/user/delete"; }
   rpc UserChangePassword(Empty) returns (Empty) { option (http) = "/auth/user/changepw"; }
   rpc UserGrantRole(Empty) returns (Empty) { option (http) = "/auth/user/grant"; }
   rpc UserRevokeRole(Empty) returns (Empty) { option (http) = "/auth/user/revoke"; }
   rpc RoleAdd(Empty) returns (Empty) { option (http) = "/auth/role/add"; }
   rpc RoleGet(Empty) returns (Empty) { option (http) = "/auth/role/get"; }
-  rpc RoleList(Empty) returns (Empty) { option (http) = "/auth/role/list"; }
+  rpc RoleList(Empty) returns (HeaderResponse) { option (http) = "/auth/role/list"; }
   rpc RoleDelete(Empty) returns (Empty) { option (http) = "/auth/role/delete"; }
   rpc RoleGrantPermission(Empty) returns (Empty) { option (http) = "/auth/role/grant"; }
   rpc RoleRevokePermission(Empty) returns (Empty) { option (http) = "/auth/role/revoke"; }

@@ -125,6 +125,10 @@ const CALLS: Readonly<Record<string, (request: never) => CallKeysAndLeases>> = {
   'etcdserverpb.Maintenance.Alarm': nothing,
   'etcdserverpb.Auth.AuthStatus': nothing,
   'etcdserverpb.Auth.Authenticate': nothing,
+  'etcdserverpb.Auth.UserList': nothing,
+  'etcdserverpb.Auth.UserGet': nothing,
+  'etcdserverpb.Auth.RoleList': nothing,
+  'etcdserverpb.Auth.RoleGet': nothing,
   'grpc.health.v1.Health.Check': nothing,
   'grpc.health.v1.Health.Watch': nothing,
 };
