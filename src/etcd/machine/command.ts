@@ -25,6 +25,9 @@ import {
 import { leasePrefixCodec } from './lease.ts';
 import { etcdKeyCodec, keySelectorCodec, NO_LEASE, type KeySelector } from './write.ts';
 
+/** W6: no lease was renewed at this log index. So an `end` that names it does nothing, and is the _empty command_. */
+export const NO_RENEWAL = 0;
+
 export interface LeaseGrantCommand {
   readonly type: 'grant';
   readonly lease: bigint;

@@ -9,8 +9,8 @@ import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
 
 const TTL = 4;
-/** Additional polls after the TTL: one, plus those by which other servers wait for the server on the leader's node. */
-const GRACE = 3;
+/** Additional polls after the TTL: one, two for the server on the leader's node, and eight after a start or a pause. */
+const GRACE = 11;
 const SERVERS = ['n1', 'n2', 'n3'];
 
 /** The events of one second: the servers that poll the leases, and whether the client renews its lease. */
@@ -25,6 +25,7 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
       const node = await MemoryNode.open();
       const state = node.openState();
       const cluster = new CommandProposer(node.client, state);
+      let nowMs = 0;
       const servers = SERVERS.map(
         (own) =>
           new LeaseExpirer({
@@ -32,7 +33,7 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
             cluster,
             own,
             ownRole: () => 'writer',
-            time: REAL_SERVER_CLOCK,
+            time: { ...REAL_SERVER_CLOCK, now: () => nowMs },
             log: () => undefined,
           }),
       );
@@ -61,6 +62,7 @@ test('W6: in any schedule, an abandoned lease expires, and no lease expires earl
         if (Math.max(...read) > TTL + GRACE) expect(alive).toBe(false);
         if (!alive) return;
         silent++;
+        nowMs += 1_000;
       }
     }),
     { numRuns: 60 },

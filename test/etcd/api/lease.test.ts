@@ -58,30 +58,33 @@ test('renewals of many leases are answered in order, unknown leases with 0', asy
     expect(await stream.next()).toMatchObject({ ID: String(ID), TTL: '60' });
 });
 
-/** A countdown that polls the leases only when the test says so. */
-async function counting(own = 'n1', role = 'writer') {
+/** A countdown that polls the leases only when the test says so. A second passes after each poll. */
+async function counting(own = 'n1', role = 'writer', isStarting = false) {
   const node = await MemoryNode.open();
   const state = node.openState();
   const cluster = new CommandProposer(node.client, state);
+  let nowMs = 0;
   const countdown = new LeaseExpirer({
     state,
     cluster,
     own,
     ownRole: () => role,
-    time: REAL_SERVER_CLOCK,
+    time: { ...REAL_SERVER_CLOCK, now: () => nowMs },
     log: () => undefined,
   });
+  // A server that finds leases at its start gives them a grace.
+  if (!isStarting) await countdown.poll();
   const left = async (): Promise<readonly number[]> =>
     (await countdown.all('known')).leases.map((lease) => countdown.remainingTtl(lease));
   const look = async (times: number): Promise<void> => {
-    for (let time = 0; time < times; time++) await countdown.poll();
+    for (let time = 0; time < times; time++, nowMs += 1_000) await countdown.poll();
     // Leases are revoked independently of the polls.
     await countdown.idle();
   };
   return { node, state, cluster, countdown, left, look };
 }
 
-test('W6: a lease expires if more polls than the seconds of its TTL showed the same renewal', async () => {
+test('W6: a lease expires once the polls have shown the same renewal for its TTL', async () => {
   const { cluster, left, look } = await counting();
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
   await look(3);
@@ -104,6 +107,15 @@ test("W6: the server on the leader's node revokes expired leases first", async (
   const { cluster, left, look } = await counting('n2');
   await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
   await look(5);
+  expect(await left()).toEqual([0]);
+  await look(1);
+  expect(await left()).toEqual([]);
+});
+
+test('W6: a server that starts gives the holders eight seconds to renew', async () => {
+  const { cluster, left, look } = await counting('n1', 'writer', true);
+  await cluster.execute({ type: 'grant', lease: 1n, ttl: 3 });
+  await look(8);
   expect(await left()).toEqual([0]);
   await look(1);
   expect(await left()).toEqual([]);

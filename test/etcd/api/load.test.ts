@@ -195,14 +195,15 @@ test.for([
       most = Math.max(most, ++outstanding);
       return proposer.execute(command).finally(() => outstanding--);
     };
+    let nowMs = 0;
     const deps = {
       own: 'n1',
       ownRole: () => 'writer',
-      time: REAL_SERVER_CLOCK,
+      time: { ...REAL_SERVER_CLOCK, now: () => nowMs },
       log: () => undefined,
     };
     const expirer = new LeaseExpirer({ state, cluster: { execute }, ...deps });
-    for (let polls = 0; polls < 3; polls++) await expirer.poll();
+    for (let polls = 0; polls < 9; polls++, nowMs += 1_000) await expirer.poll();
     await expirer.idle();
     expect([most, (await expirer.all('known')).leases]).toEqual([atOnce, []]);
   },

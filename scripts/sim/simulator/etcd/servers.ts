@@ -46,7 +46,7 @@ function servicesOf(
     client,
     time,
   }: { readonly node: EtcdBackend; readonly client: ClusterClient; readonly time: ServerClock },
-  { genesis, trace, scheduler }: SimCluster,
+  { genesis, history, trace, scheduler }: SimCluster,
   sealer: Sealer | null,
 ): RunningEtcdServices {
   return openEtcdServices({
@@ -56,7 +56,7 @@ function servicesOf(
     own,
     sealer,
     cluster: genesis.clusterId,
-    ownRole: () => 'writer',
+    ownRole: () => history.configuration.clients.find(({ name }) => name === own)?.role ?? null,
     members: () => Promise.resolve([]),
     log: (_, code, text) => trace.add(scheduler.nowMs, own, `server: ${code}: ${text}`),
   });

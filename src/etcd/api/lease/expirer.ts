@@ -1,24 +1,38 @@
 /**
- * Expires leases (W6), because the state machine has no clock. Each server polls all leases once a second, and counts
- * for each lease the successive polls that showed no new renewal. So a clock jump, a faulty leader or a lost quorum
- * cannot end a lease early.
+ * Expires leases (W6), because the state machine has no clock. Each server polls all leases once a second, and measures
+ * on its monotonic clock for how long each has shown no new renewal. Near the end of a lease, time counts only while
+ * writes work.
  */
 import { toMapKey } from '../../../base/collections.ts';
-import type { UnsplitEtcdCommand } from '../../machine/command.ts';
+import {
+  NO_RENEWAL,
+  type EtcdCommandResult,
+  type UnsplitEtcdCommand,
+} from '../../machine/command.ts';
 import { mayUseLease } from '../../machine/permission.ts';
 import { NO_LEASE_KEYS, type EtcdLease, type EtcdAnswerOfType } from '../../machine/query.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
-import { etcdErrorMessage } from '../errors.ts';
+import { asEtcdError, etcdError, etcdErrorMessage, isEtcdError } from '../errors.ts';
 import type { CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
 import type { EtcdLogger } from '../ports.ts';
+import {
+  countDown,
+  GRACE_MS,
+  isNearEnd,
+  OUTAGE_MS,
+  remainingSeconds,
+  type LeaseCountdown,
+} from './countdown.ts';
 
-/** The pause between the end of one poll and the start of the next, so that each poll stands for at least a second. */
-const SECOND_MS = 1_000;
-/** The leader's server ends expired leases. Other servers step in after this many further polls. */
-const GRACE_READINGS = 2;
+/** The pause between the end of one poll and the start of the next. */
+const POLL_PAUSE_MS = 1_000;
+/** The leader's server ends expired leases. Other servers step in this much later. */
+const STEP_IN_MS = 2_000;
+/** C6: after a command has timed out, this server's reads need the log, too. So its commands outlast any stall. */
+const COMMAND_TIMEOUT_MS = 7 * 86_400_000;
 /**
  * W23: the server ends leases in rounds, so that a write waits for one round at most. The first round is small, because
  * a lease may have many keys. Each further one is sized to delete about `ROUND_KEYS` keys.
@@ -26,11 +40,6 @@ const GRACE_READINGS = 2;
 const FIRST_ROUND_LEASES = 4;
 const ROUND_LEASES_MAX = 128;
 const ROUND_KEYS = 2_048;
-
-interface RenewalAge {
-  readonly renewed: number;
-  readonly readings: number;
-}
 
 export interface LeaseExpirerDeps {
   readonly state: Pick<EtcdStateReader, 'ask' | 'progress'>;
@@ -45,7 +54,12 @@ export interface LeaseExpirerDeps {
 export class LeaseExpirer {
   readonly #deps: LeaseExpirerDeps;
   readonly #closing = new AbortController();
-  #counted: ReadonlyMap<string, RenewalAge> = new Map();
+  #countdowns: ReadonlyMap<string, LeaseCountdown> = new Map();
+  /** The time and the log index of the last successful poll. A start counts as the end of an outage. */
+  #polled = { atMs: -Infinity, applied: 0 };
+  /** Leases that are due before this time get the grace, too. Their renewals may have waited for the same outage. */
+  #recoversUntilMs = -Infinity;
+  #emptyCommand: Promise<void> | null = null;
   /** The leases that had expired at the last poll, and for which no command was sent since. */
   #expired: EtcdLease[] = [];
   #ending: Promise<void> | null = null;
@@ -55,45 +69,108 @@ export class LeaseExpirer {
   }
 
   /** The remaining seconds of a lease, by this server's count. */
-  remainingTtl({ lease, renewed, ttl }: EtcdLease): number {
-    const counted = this.#counted.get(toMapKey(lease));
-    return counted?.renewed === renewed ? Math.max(0, ttl - counted.readings) : ttl;
+  remainingTtl(lease: EtcdLease): number {
+    const countdown = this.#countdownOf(lease);
+    return countdown === null ? lease.ttl : remainingSeconds(countdown, lease.ttl);
+  }
+
+  /** Null if no poll has shown the lease's last renewal. */
+  #countdownOf({ lease, renewed }: EtcdLease): LeaseCountdown | null {
+    const countdown = this.#countdowns.get(toMapKey(lease));
+    return countdown?.renewed === renewed ? countdown : null;
   }
 
   async run(): Promise<void> {
     const { signal } = this.#closing;
     while (!signal.aborted) {
       await this.poll().catch((error: unknown) => this.#report(error));
-      await sleepOnClock(this.#deps.time, SECOND_MS, signal);
+      await sleepOnClock(this.#deps.time, POLL_PAUSE_MS, signal);
     }
   }
 
   /** Reads all leases once, and ends those that were not renewed for longer than their TTL. */
   async poll(): Promise<void> {
+    const { state, time, own } = this.#deps;
     // While the local state has no leases, the server sends no query to the cluster. So the countdown of the first
     // lease may begin a second late.
-    if (this.#counted.size === 0 && (await this.all('known')).leases.length === 0) return;
-    const { leases } = await this.all('newest');
-    const isFirst = this.#deps.state.progress.leader === this.#deps.own;
-    const role = this.#deps.ownRole() ?? '';
-    const counted = new Map<string, RenewalAge>();
-    const expired: EtcdLease[] = [];
-    for (const one of leases) {
-      const { lease, renewed, ttl, hasEnded } = one;
-      const key = toMapKey(lease);
-      const before = this.#counted.get(key);
-      const readings = before?.renewed === renewed ? before.readings + 1 : 1;
-      counted.set(key, { renewed, readings });
-      const grace = isFirst ? 0 : GRACE_READINGS;
-      const isOver = readings > (hasEnded ? 0 : ttl) + grace;
-      // P4: a server only ends leases that the role of its own client may write. Other servers end the rest.
-      if (isOver && mayUseLease(role, 'write', one)) expired.push(one);
+    if (this.#countdowns.size === 0 && (await this.all('known')).leases.length === 0) {
+      this.#polled.atMs = time.now();
+      return;
     }
-    this.#counted = counted;
+    const { leases } = await this.all('newest');
+    // Reads need no leader and no disk, so they also work while nobody can renew.
+    if (!this.#hasLogGrown) await this.#confirmWrites(leases);
+    const { applied, leader } = state.progress;
+    const atMs = time.now();
+    const gapMs = atMs - this.#polled.atMs;
+    this.#polled = { atMs, applied };
+    if (gapMs > OUTAGE_MS) this.#recoversUntilMs = atMs + GRACE_MS;
+    const countdowns = new Map<string, LeaseCountdown>();
+    const expired: EtcdLease[] = [];
+    for (const lease of leases) {
+      const key = toMapKey(lease.lease);
+      const countdown = countDown(this.#countdowns.get(key), lease, gapMs);
+      countdowns.set(key, countdown);
+      // Each renewal has one grace, so repeated outages keep no lease alive.
+      const hasGrace = countdown.hadOutage || atMs < this.#recoversUntilMs;
+      const waitMs = (leader === own ? 0 : STEP_IN_MS) + (hasGrace ? GRACE_MS : 0);
+      if (countdown.leftMs + waitMs <= 0 && this.#mayEnd(lease)) expired.push(lease);
+    }
+    this.#countdowns = countdowns;
     // Servers begin at different leases, so that they do not repeat each other's work, and no lease is always last.
-    const start = Math.floor(this.#deps.time.random() * expired.length);
+    const start = Math.floor(time.random() * expired.length);
     this.#expired = [...expired.slice(start), ...expired.slice(0, start)];
     if (expired.length > 0) this.#ending ??= this.#endExpired();
+  }
+
+  /** P4: a server only ends leases that the role of its own client may write. Other servers end the rest. */
+  #mayEnd(lease: EtcdLease): boolean {
+    return mayUseLease(this.#deps.ownRole() ?? '', 'write', lease);
+  }
+
+  get #hasLogGrown(): boolean {
+    return this.#deps.state.progress.applied !== this.#polled.applied;
+  }
+
+  /**
+   * If a lease is near its end, orders an empty command, and waits for its answer or for any other write. It sends no
+   * query meanwhile, because a slow one is ordered in the log (C5), where it would slow the writes down further.
+   */
+  async #confirmWrites(leases: readonly EtcdLease[]): Promise<void> {
+    const near = leases.find((lease) => {
+      const countdown = this.#countdownOf(lease);
+      return countdown !== null && isNearEnd(countdown, lease.ttl) && this.#mayEnd(lease);
+    });
+    if (near === undefined) return;
+    const { signal } = this.#closing;
+    this.#emptyCommand ??= this.#orderEmptyCommand(near.lease).finally(
+      () => (this.#emptyCommand = null),
+    );
+    const answered = this.#emptyCommand.then(() => true);
+    do {
+      const pause = sleepOnClock(this.#deps.time, POLL_PAUSE_MS, signal);
+      if ((await Promise.race([answered, pause])) === true) return;
+      if (signal.aborted) throw etcdError('stopped');
+    } while (!this.#hasLogGrown);
+  }
+
+  async #orderEmptyCommand(lease: bigint): Promise<void> {
+    try {
+      await this.#orderEnd(lease, NO_RENEWAL);
+    } catch (error) {
+      // A refusal is an answer, too, unless it says that the cluster cannot execute commands now.
+      const known = asEtcdError(error);
+      if (known === null || known.status === 'UNAVAILABLE' || isEtcdError(known, 'busy'))
+        throw error;
+    }
+  }
+
+  #orderEnd(lease: bigint, renewed: number): Promise<EtcdCommandResult> {
+    return this.#deps.cluster.execute(
+      { type: 'end', lease, renewed },
+      undefined,
+      COMMAND_TIMEOUT_MS,
+    );
   }
 
   /** Returns all leases, and the revision of their first page. */
@@ -140,9 +217,8 @@ export class LeaseExpirer {
    * waits for another round.
    */
   async #endOnce(expired: EtcdLease): Promise<number> {
-    const { lease, renewed } = expired;
     try {
-      const { steps } = await this.#deps.cluster.execute({ type: 'end', lease, renewed });
+      const { steps } = await this.#orderEnd(expired.lease, expired.renewed);
       if (steps[1] === 1) this.#expired.push(expired);
       return steps[0] ?? 0;
     } catch (error) {

@@ -10,6 +10,7 @@ import { TangaroaError } from '../../../client/errors.ts';
 import {
   decodeCommandResult,
   encodeEtcdCommand,
+  NO_RENEWAL,
   type EtcdCommandResult,
   type UnsplitEtcdCommand,
 } from '../../machine/command.ts';
@@ -165,7 +166,9 @@ export class CommandProposer {
       const done = decodeCommandResult(result);
       if (!done.ok)
         throw new EtcdError('INTERNAL', `etcdserver: unreadable result: ${done.reason}`);
-      this.#state.wrote(Number(index), done.value.revision);
+      // W6: the answer comes before the commit, which can stall. No read needs to wait for an empty command.
+      const isEmpty = command.type === 'end' && command.renewed === NO_RENEWAL;
+      if (!isEmpty) this.#state.wrote(Number(index), done.value.revision);
       return done.value;
     } catch (error) {
       if (wasNotApplied(error)) countWrites(caller, -1);
