@@ -91,9 +91,9 @@ export async function runProgram(row: ProgramRow): Promise<ProgramReport> {
   await timed.run(60_000, () => prepared !== undefined);
   const load = await preparing;
   const records: CallRecord[] = [];
-  let slices = 0;
+  let [slices, isResting] = [0, false];
   loop.begin(row.activity, () => {
-    if (slices++ % everySlices !== 0) return;
+    if (isResting || slices++ % everySlices !== 0) return;
     const record: CallRecord = { beganMs: timed.nowMs, endedMs: Infinity, failure: 'no answer' };
     records.push(record);
     const end = (failure: string | null) =>
@@ -131,9 +131,13 @@ export async function runProgram(row: ProgramRow): Promise<ProgramReport> {
   const before = await measure();
   await timed.run(1_000);
   if (row.event === 'a late answer and a hung leader') {
+    // The late answer raises the client's timeout above that of the program, which rests until C11 has ended its copies.
+    isResting = true;
     path.lateUntilMs = timed.nowMs + 700;
-    // A later answer would end the backoff of the client's timeout.
-    await timed.run(700);
+    const late = client.put('late', 'yes');
+    await timed.run(8_000);
+    await late;
+    isResting = false;
   }
   const leader = timed.leader as NodeId;
   if (row.event === 'a killed leader') {
