@@ -29,6 +29,7 @@ import {
 import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
+import { TlsRecordLimiter } from './tls/record-limiter.ts';
 import { parseAddress } from './address.ts';
 import { FrameBudget, parseInTurns } from './frame-budget.ts';
 import { ReceiveTurns } from './receive-turns.ts';
@@ -188,6 +189,7 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProg
   ws.on('upgrade', (response) => {
     ({ socket } = response);
     parseInTurns(ws, socket, { budget: () => budget });
+    if (socket instanceof TLSSocket) new TlsRecordLimiter().add(socket);
   });
   ws.on('open', () => events.opened());
   const turns = new ReceiveTurns(ws);

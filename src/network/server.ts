@@ -37,6 +37,7 @@ import {
   type NodeTlsSettings,
 } from './tls/demultiplexer.ts';
 import { createTlsServerWithoutCerts } from './tls/key-auth-server.ts';
+import { TlsRecordLimiter } from './tls/record-limiter.ts';
 import {
   ENCRYPTION_SUPPORT_HEADER,
   LOG_TIMESTAMP_HEADER,
@@ -112,6 +113,7 @@ export class LinkServer {
     autoPong: false,
   });
   readonly #admission = new ConnectionAdmission();
+  readonly #tlsRecords = new TlsRecordLimiter();
   /** Created once this node has a certificate. */
   #demultiplexer: TlsDemultiplexer | null = null;
   /** Created on first use, and only while this node has no certificate. */
@@ -247,6 +249,7 @@ export class LinkServer {
     this.#pending.set(secure, pending);
     pending.socket = secure;
     secure.on('error', () => secure.destroy());
+    this.#tlsRecords.add(secure);
     this.#readHead(secure);
   }
 
@@ -338,6 +341,7 @@ export class LinkServer {
     if (step.type === 'challenge') return;
     this.#pending.delete(pending.socket);
     pending.authenticated();
+    if (step.role === 'peer') this.#tlsRecords.delete(pending.socket);
     connection.session = step.session;
     connection.mayBePlain ||= this.#mayBeRelayed(pending);
     this.#deps.authenticated(connection, step.role, step.id, step.key);

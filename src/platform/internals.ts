@@ -8,6 +8,10 @@ interface StreamHandle {
   readonly writeQueueSize: number;
   /** The TCP handle beneath a TLS handle. */
   readonly _parent?: StreamHandle;
+  /** Whether the socket wants input. It is false while its buffer is full. */
+  readonly reading?: boolean;
+  readonly readStart?: () => void;
+  readonly readStop?: () => void;
   readonly setBlocking?: (isBlocking: boolean) => void;
 }
 
@@ -24,6 +28,15 @@ export function flushedBytesOf(socket: Socket): number {
 
 export function setNonBlocking(stream: Socket): void {
   handleOf(stream)?.setBlocking?.(false);
+}
+
+/** Stops reading from the kernel, which `pause` does only once the buffer is full. Returns a function that ends this. */
+export function skipReads(socket: Socket): () => void {
+  handleOf(socket)?.readStop?.();
+  return () => {
+    const handle = handleOf(socket);
+    if (handle?.reading === true) handle.readStart?.();
+  };
 }
 
 /** Takes a read, or null at the end of the input. Returns false to stop reading. */

@@ -7,8 +7,10 @@ import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { Connection, type ConnectionHandlers } from '../../src/network/connection.ts';
 import { FrameBudget, parseInTurns } from '../../src/network/frame-budget.ts';
+import { TlsRecordLimiter } from '../../src/network/tls/record-limiter.ts';
+import { skipReads } from '../../src/platform/internals.ts';
 import { until } from '../support/wait.ts';
-import { frameOf, openWebSocketPair } from './socket-pair.ts';
+import { frameOf, openSocketPair, openWebSocketPair } from './socket-pair.ts';
 
 const { turnFrames, turnFramesPerConnection } = limits;
 
@@ -114,4 +116,24 @@ test.for(['ends it', 'is reset'])('L2: waiting frames are not parsed if a node %
   else link.dialed.resetAndDestroy();
   await link.connection.ended;
   expect(link.parsed).toBe(0);
+});
+
+test('L2: a turn decrypts a bounded number of short TLS records, and all arrive', async () => {
+  const [links, records] = [12, 1_000];
+  const pairs = await Promise.all(Array.from({ length: links }, () => openSocketPair(true)));
+  const limiter = new TlsRecordLimiter();
+  let [total, most] = [0, 0];
+  for (const { accepted } of pairs) limiter.add(accepted.on('data', () => total++));
+  await nextTurn();
+  const restarts = pairs.map(({ accepted }) => skipReads(accepted));
+  for (let at = 0; at < records; at++)
+    await Promise.all(pairs.map(({ dialed }) => new Promise((sent) => dialed.write('a', sent))));
+  for (const restart of restarts) restart();
+  for (let turn = 0; turn < 10_000 && total < links * records; turn++) {
+    const before = total;
+    await nextTurn();
+    most = Math.max(most, total - before);
+  }
+  expect(total).toBe(links * records);
+  expect(most).toBeLessThanOrEqual(limits.turnRecords + records);
 });

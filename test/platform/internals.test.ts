@@ -173,3 +173,17 @@ test.each([false, true])(
     expect(parsed).toHaveBeenCalledTimes(drops ? 0 : 1);
   },
 );
+
+test('skipReads leaves the input of a TLS socket in the kernel', async () => {
+  const { dialed, accepted } = await openSocketPair(true);
+  const read = vi.fn<() => void>();
+  accepted.on('data', read);
+  dialed.write('a');
+  await until(() => read.mock.calls.length === 1);
+  const restart = internals.skipReads(accepted);
+  await new Promise((written) => dialed.write('b', written));
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+  expect(read).toHaveBeenCalledOnce();
+  restart();
+  await until(() => read.mock.calls.length === 2);
+});
