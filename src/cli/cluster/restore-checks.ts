@@ -6,17 +6,13 @@ import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
 import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import { settingsKeptByRestore, type RestoredSettings } from '../../server/restore/restore-plan.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
 import { CliError } from '../cli-error.ts';
 import type { JsonFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags } from '../flags.ts';
-import type { GenesisInputs, GenesisSettings } from './genesis-inputs.ts';
+import type { GenesisInputs } from './genesis-inputs.ts';
 import { listConfigurations, type ConfigurationList } from './members.ts';
 import { parametersFromFlags, type NewClusterFlags } from './plan.ts';
-
-type InheritedSettings = Required<
-  Pick<GenesisSettings, 'protocol' | 'service' | 'name' | 'parameters'>
-> &
-  Pick<Configuration, 'sealed' | 'administrators' | 'limits'>;
 
 export interface RestoreFlags
   extends NewClusterFlags, ClusterFlags, ClientKeyFlags, AllowFaultsFlags, JsonFlags {
@@ -26,18 +22,15 @@ export interface RestoreFlags
 }
 
 /** The settings of the old cluster, as far as the flags do not change them. */
-export function inheritedSettings(
-  flags: RestoreFlags,
-  { genesis: { document }, configuration }: RestoreSource,
-): InheritedSettings {
+export function inheritedSettings(flags: RestoreFlags, source: RestoreSource): RestoredSettings {
+  const kept = settingsKeptByRestore(source);
   return {
-    protocol: document.protocol,
-    service: document.service,
-    name: flags.name ?? document.name,
-    sealed: configuration.sealed,
-    administrators: flags.administrators ?? configuration.administrators,
-    limits: changeSpaceLimits(configuration.limits, flags.limits ?? []),
-    parameters: parametersFromFlags(flags, configuration.parameters),
+    ...kept,
+    name: flags.name ?? kept.name,
+    administrators: flags.administrators ?? kept.administrators,
+    limits: changeSpaceLimits(kept.limits, flags.limits ?? []),
+    encrypted: flags.encrypted === true || kept.encrypted,
+    parameters: parametersFromFlags(flags, kept.parameters),
   };
 }
 

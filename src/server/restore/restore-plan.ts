@@ -15,6 +15,7 @@ import type {
   PlannedClient,
 } from '../../storage/cluster-files.ts';
 import { clientKeyFile, readKeyFile } from '../../storage/key-files.ts';
+import type { GenesisDocument } from '../../wire/genesis.ts';
 import {
   clientsKeptByRestore,
   copyClusterSecrets,
@@ -25,22 +26,22 @@ import {
 } from './old-cluster.ts';
 import type { RestoreSource } from './restore-source.ts';
 
+export type RestoredSettings = Pick<GenesisDocument, 'protocol' | 'service' | 'name'> &
+  Pick<Configuration, 'administrators' | 'limits' | 'sealed' | 'encrypted' | 'parameters'>;
+
+export function settingsKeptByRestore({ genesis, configuration }: RestoreSource): RestoredSettings {
+  const { protocol, service, name } = genesis.document;
+  const { administrators, limits, sealed, encrypted, parameters } = configuration;
+  return { protocol, service, name, administrators, limits, sealed, encrypted, parameters };
+}
+
 /** The old cluster, with new keys for its nodes and for `clients`, which replace old ones of the same name. */
 export function planRestore(
   source: RestoreSource,
   clients: readonly PlannedClient[] = [],
 ): NewClusterPlan {
-  const { protocol, service, name } = source.genesis.document;
-  const { administrators, limits, sealed, encrypted, parameters } = source.configuration;
   return {
-    protocol,
-    service,
-    name,
-    administrators,
-    limits,
-    sealed,
-    encrypted,
-    parameters,
+    ...settingsKeptByRestore(source),
     voters: votersKeptByRestore(source),
     clients,
     known: clientsKeptByRestore(
