@@ -25,6 +25,11 @@ const SEARCH_INTERVAL_MS = 200;
 const CHECK_INTERVAL_MS = 3_000;
 /** C4: a query or its report may wait in a full link. So the query is sent once, and its answer counts for this time. */
 const REPORT_TIMEOUT_MS = 30_000;
+/**
+ * C4: while the client presumes a leader, it asks a node again only after this many round trips. So the queries of many
+ * clients become rare once they fill a link.
+ */
+const ROUND_TRIPS_PER_QUERY = 8;
 /** How long the client avoids a leader that was silent, unless that node is elected again. */
 const DISTRUST_MS = 2_000;
 
@@ -41,6 +46,8 @@ export class LeaderTracker {
   readonly #reports = new Map<NodeId, StatusReport>();
   /** When each node was sent its open status query. */
   readonly #polledMs = new Map<NodeId, number>();
+  /** When each node may be asked again. A quick answer brings that time forward. */
+  readonly #nextPollMs = new Map<NodeId, number>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
@@ -84,6 +91,8 @@ export class LeaderTracker {
   onRoundTrip(node: NodeId, tookMs: number): void {
     const sentMs = this.#deps.clock.monotonicMs() - tookMs;
     if (sentMs > (this.#polledMs.get(node) ?? Infinity)) this.onQueryLost(node);
+    const nextMs = sentMs + Math.min(ROUND_TRIPS_PER_QUERY * tookMs, REPORT_TIMEOUT_MS);
+    this.#nextPollMs.set(node, Math.min(nextMs, this.#nextPollMs.get(node) ?? Infinity));
     this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
   }
 
@@ -183,7 +192,10 @@ export class LeaderTracker {
     this.#askedMs = nowMs;
     // No write can begin without the reports for its session (C2), so these queries are repeated.
     const isRepeated = this.#session.awaitsReports;
-    for (const { id, isUp } of this.#deps.links.all) if (isUp) void this.poll(id, isRepeated);
+    const isUrgent = isRepeated || this.#presumedLeader() === null;
+    for (const { id, isUp } of this.#deps.links.all)
+      if (isUp && (isUrgent || nowMs >= (this.#nextPollMs.get(id) ?? -Infinity)))
+        void this.poll(id, isRepeated);
   }
 
   /**
@@ -195,6 +207,7 @@ export class LeaderTracker {
     const timeoutMs = isRepeated ? STATUS_TIMEOUT_MS : REPORT_TIMEOUT_MS;
     if (askedMs - (this.#polledMs.get(node) ?? -Infinity) < timeoutMs) return;
     this.#polledMs.set(node, askedMs);
+    this.#nextPollMs.delete(node);
     try {
       const readOptions = { isOwn: true, isRepeated };
       const status = await fetchStatus(this.#reads, node, { timeoutMs }, readOptions);

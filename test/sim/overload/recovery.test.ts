@@ -147,3 +147,19 @@ test('C4: a late put starts a search, although its answer confirms a leader that
   // C11 does not broadcast puts of this size.
   for (let i = 0; i < 5; i++) expect(await cluster.failuresOf(put(50_000), 1, 2_000)).toEqual([]);
 });
+
+test(
+  'C4: programs with short timeouts drain their link after a pause',
+  { tags: 'long' },
+  async () => {
+    const cluster = await LoadedCluster.start({ clients: 32, valueBytes: 1, distanceMs: 20 });
+    await cluster.timed.run(3_000);
+    cluster.limit({ bytesPerMs: 100, distanceMs: 20 });
+    await cluster.offer(put(100), 25, 4_000, 500);
+    cluster.pause(2_000);
+    await cluster.offer(put(100), 25, 15_000, 500);
+    cluster.ended.length = 0;
+    await cluster.offer(put(100), 25, 5_000, 500);
+    expect(cluster.ended.filter(({ error }) => error !== null).length).toBe(0);
+  },
+);
