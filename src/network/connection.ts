@@ -13,7 +13,6 @@ import type { LinkSession } from '../consensus/model/handshake.ts';
 import { toPrintableAscii } from '../crypto/handshake.ts';
 import { clearTimeout, nextTick, setTimeout } from '../platform/clock.ts';
 import {
-  dropWaitingReads,
   flushedBytesOf,
   interceptReads,
   replaceReader,
@@ -139,8 +138,6 @@ export class Connection {
     // While it waited, the client may have used up its rate limit over another connection.
     const onTurn = (): void => this.#charge(0, false);
     parseInTurns(ws, socket, { budget: () => this.handlers.budget, onTurn });
-    // L2: `ws` would parse all that waits when the socket closes, although those frames are ignored.
-    socket.prependListener('close', () => dropWaitingReads(socket));
     // `ws` registered its listener first, so it has already handled the complete frames when this one runs.
     socket.on('data', ({ length }: Uint8Array) => this.#charge(length, false));
     ws.on('message', (data, isBinary) => this.#onMessage(data, isBinary));

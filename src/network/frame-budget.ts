@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { setImmediate } from '../platform/clock.ts';
-import { interceptData } from '../platform/internals.ts';
+import { dropWaitingReads, interceptData } from '../platform/internals.ts';
 
 /** The frames that some connections may have together in one turn. */
 export class FrameBudget {
@@ -46,6 +46,8 @@ export function parseInTurns(
     onTurn?.();
     if (!ws.isPaused) socket.resume();
   };
+  // `ws` would parse all that waits when the socket fails. The protocol repeats what is lost (M3, C4).
+  socket.prependListener('close', () => dropWaitingReads(socket));
   interceptData(socket, (chunk) => {
     // A read counts as a frame, because each TLS record of one byte is a read.
     const length = take() ? frames.advance(chunk, take) : 0;
