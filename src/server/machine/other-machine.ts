@@ -1,5 +1,5 @@
 /** A10: stops a node that joins with another state machine than the voters run. */
-import { quoteValue } from '../../base/text.ts';
+import { formatList, quoteValue } from '../../base/text.ts';
 import { memberOf, type Configuration } from '../../consensus/model/configuration.ts';
 import type { NodeId, PublicKey } from '../../consensus/model/ids.ts';
 import { isBlockingSet } from '../../consensus/model/quorum.ts';
@@ -27,18 +27,17 @@ export function compareMachineNames(own: string, deps: MachineComparisonDeps): M
   // Otherwise the two halves of a new cluster would stop each other.
   if (startedAsVoter(deps)) return { own, onPeer: () => undefined };
   const announced = new Map<NodeId, { readonly key: PublicKey; readonly name: string }>();
-  const isNamedByVoters = (wanted: string): boolean => {
-    // A replaced key may be stolen, and no longer counts among the f faulty voters.
-    const peers = [...announced].flatMap(([id, { key, name }]) =>
-      name === wanted && knownEpochs.isLatestKey(id, key) ? [id] : [],
-    );
-    return isBlockingSet(knownEpochs.configuration.voters, new Set(peers));
-  };
   const compare = (name: string): void => {
-    if (name === own || !isNamedByVoters(name)) return;
+    const { voters } = knownEpochs.configuration;
+    // A replaced key may be stolen, and no longer counts among the f faulty voters.
+    const naming = voters.filter((id) => {
+      const peer = announced.get(id);
+      return peer?.name === name && knownEpochs.isLatestKey(id, peer.key);
+    });
+    if (name === own || !isBlockingSet(voters, new Set(naming))) return;
     host.abort(async () => {
       await data.reassign(name);
-      const reason = `belongs to a cluster whose voters run the state machine ${quoteValue(name)}, not ${quoteValue(own)}`;
+      const reason = `belongs to a cluster whose voters run the state machine ${quoteValue(name)}, not ${quoteValue(own)}, according to ${formatList(naming)}`;
       throw new DiskError(
         'other-machine',
         data.path,
