@@ -8,8 +8,8 @@ const SIZES = [
   limits.snapshotPartBytesMax,
 ];
 
-/** Downloads 30 parts over a link whose rate they share. Returns the most in flight, and the longest time of one. */
-async function download(bytesPerMs: number) {
+/** Downloads 30 parts over one link, or over a link each. Returns the most in flight, and the longest time of one. */
+async function download(bytesPerMs: number, isShared = true) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const window = new DownloadWindow();
@@ -17,7 +17,7 @@ async function download(bytesPerMs: number) {
   const fetchPart = async (size: number): Promise<Uint8Array> => {
     const sinceMs = performance.now();
     most = Math.max(most, ++running);
-    for (let bytes = 0; bytes < size; bytes += (50 * bytesPerMs) / running)
+    for (let bytes = 0; bytes < size; bytes += (50 * bytesPerMs) / (isShared ? running : 1))
       await new Promise((resolve) => setTimeout(resolve, 50));
     running--;
     longestMs = Math.max(longestMs, performance.now() - sinceMs);
@@ -30,12 +30,19 @@ async function download(bytesPerMs: number) {
   return { most, longestMs };
 }
 
-test.for([1, 2, 4, 8])('B2: at %i Mbit/s, no part reaches its first timeout', async (rate) => {
-  expect((await download(125 * rate)).longestMs).toBeLessThan(10_000);
-});
+test.for([1, 1.5, 2, 2.5, 3, 3.3, 4, 8])(
+  'B2: at %i Mbit/s, no part reaches its first timeout',
+  async (rate) => {
+    expect((await download(125 * rate)).longestMs).toBeLessThan(10_000);
+  },
+);
 
 test('B2: a fast link carries several parts at once', async () => {
   expect((await download(12_500)).most).toBe(DOWNLOADS_MAX);
+});
+
+test('B2: parts travel side by side if each connection has 3 Mbit/s', async () => {
+  expect((await download(375, false)).most).toBe(DOWNLOADS_MAX);
 });
 
 test('a failed download reaches its caller, and admits the next', async () => {
