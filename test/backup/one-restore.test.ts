@@ -192,3 +192,12 @@ test('B2: audit and restore --request refuse a log that passes the end of its ep
   const { code, err } = await stage.run('restore', stage.path('log'), ...alone);
   expect([code, err]).toEqual([0, expect.stringMatching(/already ended.*thief is removed/su)]);
 });
+
+test("B3: a directory without a signer's key may have missed a removal, and the restore says so", async () => {
+  await using stage = original.copy();
+  cpSync(stage.path('backup/epochs.json'), stage.path('old/epochs.json'));
+  rmSync(stage.path('old/clients/admin.key'));
+  const flags = ['--to', stage.path('new'), '--client=admin:admin', '--dry-run'];
+  const { err } = await stage.run('restore', stage.path('backup'), ...flags);
+  expect(err).toContain('later changes are unknown');
+});

@@ -131,7 +131,8 @@ export class ProtectedCluster extends BackupFixture {
     await using source = await openRestoreSource([copy], this.path('scratch'));
     const { last, log } = source.recovery!.choice;
     const { context } = backupVerifyContextFor([{ ...source, path: copy, machine: '' }]);
-    const from = log.epochs.current.header.index + 1;
+    // The last epoch may have no request that this node knows to be committed.
+    const from = (log.base?.header.index ?? 0) + 1;
     const entries = await readLogEntries(log, from as never, log.recovered.committed, context);
     const { content } = entries.findLast((each) => each.content.kind === 'batch')!;
     const entry = entryOn(last, content as never, { timestamp: Date.now() });

@@ -123,9 +123,9 @@ async function laterChangeWarnings(restore: PlannedRestore): Promise<readonly st
   const { source, old } = restore;
   const newest = (await laterConfigurations(source, old)).at(-1);
   const changes = newest === undefined ? [] : listConfigChanges(source.configuration, newest);
-  // Commands keep `epochs.json` current only where they have a key. The source's own file ends with the source.
+  // Changes keep `epochs.json` current only where they are signed. The source's own file ends with the source.
   const isInformed =
-    (newest ?? source.configuration).clients.some(({ name }) => hasKeyOf(restore, name)) &&
+    signersOf(newest ?? source.configuration).some(({ name }) => hasKeyOf(restore, name)) &&
     source.paths.every((each) => resolve(each) !== resolve(old)) &&
     (await countEpochsInFile(old)) >= source.epochs.configuration.epoch;
   return [
