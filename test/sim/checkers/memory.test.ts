@@ -161,6 +161,7 @@ test.for([
       'executedNumbers',
       'unchecked',
       'voidForwards',
+      'blockedUntilMs',
       'deferred',
     ],
   ],
