@@ -18,6 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { WarningQueue } from '../../src/cli/output/warnings.ts';
 import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { prepareReceiptWriter } from '../../src/cli/output/receipt-target.ts';
 import { fakeEnvironment } from './fake-world.ts';
@@ -34,9 +35,11 @@ beforeEach(() => {
 afterEach(() => rmSync(cwd, { recursive: true }));
 
 async function write(receipt: string): Promise<void> {
+  const { world } = fakeEnvironment({ cwd });
   const writeReceipt = await prepareReceiptWriter({
-    ...fakeEnvironment({ cwd }).world,
+    ...world,
     ...DEFAULT_INVOCATION,
+    warnings: new WarningQueue(world.err, false),
     flags: { receipt },
   });
   await writeReceipt?.(ANSWER);
@@ -95,6 +98,7 @@ test('a receipt is not lost if writing it fails later', async () => {
   const writeReceipt = await prepareReceiptWriter({
     ...world,
     ...DEFAULT_INVOCATION,
+    warnings: new WarningQueue(world.err, false),
     flags: { receipt: 'folder/r.json' },
   });
   rmSync(at('folder'), { recursive: true });

@@ -50,7 +50,7 @@ function withResumeHint({ failure, mayHaveWritten: mayBeIn }: ImportResult): unk
  * @throws CliError the reason why the import stopped, with the line from which to continue
  */
 export async function importWithProgress(
-  runtime: CliContext,
+  runtime: Pick<CliContext, 'err' | 'stop' | 'warnings'>,
   client: TangaroaClient,
   source: InputSource,
   fromLine = 1,

@@ -50,7 +50,7 @@ test.each([1, 4, 7])('A10: f+1 of %i voters stop a node, and get its data', asyn
   await expect(node.conclude()).rejects.toMatchObject({
     code: 'other-machine',
     message: expect.stringMatching(
-      /"other-1", not "own-1", according to n1\b.*\. Start it with the program/u,
+      /"other-1", not "own-1", according to v0\b.*\. Start it with the program/u,
     ) as string,
   });
   expect(node.reassigned).toEqual(['other-1']);
