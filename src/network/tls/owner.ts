@@ -42,13 +42,21 @@ const NAME = /^(spiffe:\/\/[\w.-]+(?:\/[\w.-]+)*)\/(node|client)\/([\w.-]+)$/u;
  */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-export function subjectAltNamesOf({ subjectAltName }: X509Certificate): {
+/** For a malformed extension, Node 20 gives null, although its types do not say so, and Node 24 throws. */
+function formatAlternativeNames(certificate: X509Certificate): string {
+  try {
+    return certificate.subjectAltName ?? '';
+  } catch {
+    return '';
+  }
+}
+
+export function subjectAltNamesOf(certificate: X509Certificate): {
   readonly uris: readonly string[];
   /** Host names and addresses. */
   readonly hosts: readonly string[];
 } {
-  // Node.js gives null for a malformed extension, although its types do not say so.
-  const names = [...(subjectAltName ?? '').matchAll(ALTERNATIVE_NAME)];
+  const names = [...formatAlternativeNames(certificate).matchAll(ALTERNATIVE_NAME)];
   const of = (...kinds: readonly string[]): readonly string[] =>
     names.flatMap(([, kind = '', name = '']) => (kinds.includes(kind) ? [name] : []));
   return { uris: of('URI'), hosts: of('DNS', 'IP Address') };
