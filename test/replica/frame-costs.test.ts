@@ -140,6 +140,6 @@ test('the report shows the long turn of a node without a budget of frames', asyn
   const unbounded = await measureBursts([row], context);
   expect([...bounded.failures, ...unbounded.failures]).toEqual([]);
   expect(unbounded.bursts?.[0]?.turnUs).toBeGreaterThan(5 * bounded.bursts![0]!.turnUs);
-  const [section] = framesReport.sections({ ...resultOf('frames'), ...unbounded });
+  const section = framesReport.sections({ ...resultOf('frames'), ...unbounded }).at(-1);
   expect(section?.table?.rows[0]?.[0]).toBe('readers (1 key, 60 connections): pings');
 });
