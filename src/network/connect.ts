@@ -1,6 +1,7 @@
 /** L6: opens TCP connections. Every dial of a node, a client or a command comes through here. */
 import { connect, isIP, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from '../platform/clock.ts';
+import { allowPendingHandshake } from '../platform/internals.ts';
 import type { Address } from './address.ts';
 import { resolveHost } from './lookup.ts';
 import { startTls, type TlsDialOptions } from './tls/channel.ts';
@@ -33,7 +34,7 @@ export async function connectTo({ host, port }: Address, options: ConnectOptions
   await resolved?.(addresses);
   const open = (address: string): Socket => connect({ host: address, port, localAddress });
   const socket = await connectToFirst(interleaveFamilies(addresses), open, signal);
-  return tls === null ? socket : startTls(tls, socket, host);
+  return tls === null ? socket : allowPendingHandshake(startTls(tls, socket, host));
 }
 
 /** RFC 8305, 4: alternates between the families, and keeps the system's order within each. */

@@ -132,6 +132,16 @@ export function directRequest(options: RequestOptions): ClientRequest {
   return new (http.ClientRequest.prototype.constructor as typeof ClientRequest)(options);
 }
 
+/**
+ * Node 24.24 fails a request whose socket has unread bytes, which it takes for a stale response. On a new TLS socket,
+ * they are the handshake of a quick server.
+ */
+export function allowPendingHandshake(socket: Socket): Socket {
+  const { _handle: handle } = socket as { readonly _handle?: object | null };
+  if (handle && 'hasPendingRead' in handle) Reflect.set(handle, 'hasPendingRead', () => false);
+  return socket;
+}
+
 /** `ws` always calls `http.request`. No other code runs before it is restored. */
 export function withDirectRequests<T>(work: () => T): T {
   const { request } = http;

@@ -187,3 +187,18 @@ test('skipReads leaves the input of a TLS socket in the kernel', async () => {
   restart();
   await until(() => read.mock.calls.length === 2);
 });
+
+test("allowPendingHandshake lets a request begin although the server's handshake has arrived", async () => {
+  const { dialed, accepted } = await openSocketPair(true);
+  await new Promise(setImmediate);
+  // Stands in for a handshake that is answered before the request gets its socket.
+  const restart = internals.skipReads(dialed);
+  await new Promise((written) => accepted.write('HTTP/1.1 ', written));
+  const request = internals.directRequest({
+    createConnection: () => internals.allowPendingHandshake(dialed),
+  });
+  await once(request.end(), 'socket');
+  restart();
+  accepted.write('204 No Content\r\n\r\n');
+  expect((await once(request, 'response'))[0]).toMatchObject({ statusCode: 204 });
+});
