@@ -6,9 +6,10 @@ import type { TangaroaClient } from '../client/client.ts';
 import { TangaroaError } from '../client/errors.ts';
 import type { Hash, NodeId } from '../consensus/model/ids.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
+import { PART_TIMEOUT_MS } from './download-window.ts';
 
-/** The timeout for one chunk of a part. It doubles each time it expires, because the network may be slow. */
-const CHUNK_TIMEOUT = { minMs: 10_000, maxMs: 160_000 } as const;
+/** The timeout for one chunk of a part doubles each time it expires, because the network may be slow. */
+const CHUNK_TIMEOUT_MS_MAX = 160_000;
 
 /** Most parts fit into one chunk. A manifest, which lists the digests of all parts, may need several. */
 const CHUNKS_MAX = 1 + Math.ceil((32 * limits.snapshotPartsMax) / limits.snapshotPartBytesMax);
@@ -42,7 +43,7 @@ class NodeTime {
     const answer = await response.finally(() => this.#open.delete(request));
     const ms = performance.now() - request.sinceMs;
     this.#finishedMs += typeof answer === 'string' ? PENALTY * Math.max(ms, FAILURE_MS_MIN) : ms;
-    if (typeof answer !== 'string' && 2 * ms < CHUNK_TIMEOUT.minMs) this.timeouts = 0;
+    if (typeof answer !== 'string' && 2 * ms < PART_TIMEOUT_MS) this.timeouts = 0;
     return answer;
   }
 }
@@ -69,10 +70,10 @@ export class SnapshotPartFetcher {
    *
    * @throws TangaroaError if no node answers
    */
-  async read(digest: Hash): Promise<Uint8Array | null> {
+  async read(digest: Hash, timeoutMs: number = PART_TIMEOUT_MS): Promise<Uint8Array | null> {
     let isGone = false;
     for (const node of this.#nodes()) {
-      const answer = await this.#timeOf(node).measure(this.#readFrom(node, digest));
+      const answer = await this.#timeOf(node).measure(this.#readFrom(node, digest, timeoutMs));
       if (typeof answer !== 'string') return answer;
       isGone ||= answer === 'gone';
     }
@@ -105,9 +106,12 @@ export class SnapshotPartFetcher {
     return time;
   }
 
-  async #readFrom(node: NodeId, digest: Hash): Promise<PartResponse> {
+  async #readFrom(node: NodeId, digest: Hash, minMs: number): Promise<PartResponse> {
     const chunks: Uint8Array[] = [];
-    const timeoutMs = backoffMs(CHUNK_TIMEOUT, this.#timeOf(node).timeouts);
+    const timeoutMs = backoffMs(
+      { minMs, maxMs: CHUNK_TIMEOUT_MS_MAX },
+      this.#timeOf(node).timeouts,
+    );
     const call = { timeoutMs, signal: this.#signal };
     try {
       while (chunks.length < CHUNKS_MAX) {

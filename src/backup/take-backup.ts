@@ -90,7 +90,7 @@ export async function takeBackup(
   // Reading an existing part verifies it, so a corrupted one is downloaded again.
   const get: PartGetter = async (part, beforeWrite) => {
     const known = await parts.read(part);
-    const content = known ?? (await window.run(() => source.read(part)));
+    const content = known ?? (await window.run((timeoutMs) => source.read(part, timeoutMs)));
     if (content === null) return null;
     await beforeWrite?.(content);
     if (known !== null) return known;
