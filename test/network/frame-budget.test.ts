@@ -3,13 +3,17 @@ import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
+import { createNodeTransport } from '../../src/network/client-transport.ts';
 import { Connection, type ConnectionHandlers } from '../../src/network/connection.ts';
 import { FrameBudget, parseInTurns } from '../../src/network/frame-budget.ts';
 import { TlsRecordLimiter } from '../../src/network/tls/record-limiter.ts';
 import { skipReads } from '../../src/platform/internals.ts';
 import { until } from '../support/wait.ts';
+import { LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
+import { TestCertificates } from './certificates.ts';
+import { NetworkFixture } from './harness.ts';
 import { frameOf, openSocketPair, openWebSocketPair } from './socket-pair.ts';
 
 const { turnFrames, turnFramesPerConnection } = limits;
@@ -136,4 +140,38 @@ test('L2: a turn decrypts a bounded number of short TLS records, and all arrive'
   }
   expect(total).toBe(links * records);
   expect(most).toBeLessThanOrEqual(limits.turnRecords + records);
+});
+
+test('L2: clients share a budget, and each peer has its own', async () => {
+  await using stage = new NetworkFixture();
+  const take = vi.spyOn(FrameBudget.prototype, 'take');
+  onTestFinished(() => take.mockRestore());
+  const node = await stage.node('beta');
+  const budgetOf = async (as: Parameters<typeof stage.join>[1]): Promise<unknown> => {
+    const end = await stage.join(node, as);
+    take.mockClear();
+    end.ws.ping();
+    await until(() => end.pongs.length > 0);
+    return take.mock.contexts.at(-1);
+  };
+  const budgets = [];
+  for (const as of [{}, {}, { role: 'peer', id: 'alpha' }, { role: 'peer', id: 'gamma' }] as const)
+    budgets.push(await budgetOf(as));
+  expect(budgets).not.toContain(undefined);
+  expect(budgets.map((budget) => budgets.indexOf(budget))).toEqual([0, 0, 2, 3]);
+});
+
+test('L2: both ends of a client’s link bound its TLS records', async () => {
+  await using certificates = await TestCertificates.make();
+  await using stage = new NetworkFixture();
+  const add = vi.spyOn(TlsRecordLimiter.prototype, 'add');
+  onTestFinished(() => add.mockRestore());
+  const tls = await certificates.of('beta');
+  const { port } = (await stage.node('beta', LOOPBACK, undefined, undefined, tls)).links.address;
+  const events = { opened: vi.fn(), received() {}, closed() {} };
+  const dial = createNodeTransport(undefined, { ca: certificates.root.certificate });
+  const connection = dial(`127.0.0.1:${port}`, events, 'beta');
+  await until(() => events.opened.mock.calls.length > 0);
+  expect(add.mock.calls.map(([socket]) => socket.localPort === port)).toEqual([true, false]);
+  connection.close();
 });
