@@ -48,6 +48,7 @@ export class LeaderTracker {
   readonly #polledMs = new Map<NodeId, number>();
   /** When each node may be asked again. A quick answer brings that time forward. */
   readonly #nextPollMs = new Map<NodeId, number>();
+  readonly #lastRoundTripsMs = new Map<NodeId, number>();
   readonly #minRoundTripsMs = new Map<NodeId, number>();
   #distrusted: { readonly led: LeaderAndTerm; readonly untilMs: number } | null = null;
   /** The result of `#findLeader`, which every request needs. Undefined after a report, a link or the epoch has changed. */
@@ -91,7 +92,10 @@ export class LeaderTracker {
   onRoundTrip(node: NodeId, tookMs: number): void {
     const sentMs = this.#deps.clock.monotonicMs() - tookMs;
     if (sentMs > (this.#polledMs.get(node) ?? Infinity)) this.onQueryLost(node);
-    const nextMs = sentMs + Math.min(ROUND_TRIPS_PER_QUERY * tookMs, REPORT_TIMEOUT_MS);
+    // A single slow answer shows a pause, and no full link.
+    const usualMs = Math.min(tookMs, this.#lastRoundTripsMs.get(node) ?? tookMs);
+    this.#lastRoundTripsMs.set(node, tookMs);
+    const nextMs = sentMs + Math.min(ROUND_TRIPS_PER_QUERY * usualMs, REPORT_TIMEOUT_MS);
     this.#nextPollMs.set(node, Math.min(nextMs, this.#nextPollMs.get(node) ?? Infinity));
     this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
   }
