@@ -201,3 +201,12 @@ test("B3: a directory without a signer's key may have missed a removal, and the 
   const { err } = await stage.run('restore', stage.path('backup'), ...flags);
   expect(err).toContain('later changes are unknown');
 });
+
+test('B3: damaged proofs of epochs may hide a removal, and the restore says so', async () => {
+  await using stage = original.copy();
+  const epochs = Array.from({ length: 20 }, () => 'AAAA');
+  writeFileSync(stage.path('old/epochs.json'), JSON.stringify({ epochs }));
+  const flags = ['--to', stage.path('new'), '--dry-run'];
+  const { err } = await stage.run('restore', stage.path('backup'), ...flags);
+  expect(err).toContain('later changes are unknown');
+});

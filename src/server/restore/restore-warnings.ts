@@ -15,7 +15,7 @@ import {
   ROOT_CERTIFICATE_FILE,
   ROOT_KEY_FILE,
 } from '../../network/certificates/files.ts';
-import { countEpochsInFile } from '../../storage/epochs-file.ts';
+import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { clientKeyFile, KeyFileError, SEALING_DIRECTORY } from '../../storage/key-files.ts';
 import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
 import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
@@ -118,6 +118,11 @@ function hasKeyOf({ secrets }: PlannedRestore, client: string): boolean {
   return secrets !== null && existsSync(clientKeyFile(secrets, client));
 }
 
+async function hasEpochsOf({ genesis, epochs }: RestoreSource, old: string): Promise<boolean> {
+  const { proofs, damage } = await readEpochsFileLeniently(old, genesis);
+  return damage === null && proofs.length >= epochs.configuration.epoch;
+}
+
 /** Unless the operator repeats the changes that the source lacks, removed clients have access again. */
 async function laterChangeWarnings(restore: PlannedRestore): Promise<readonly string[]> {
   const { source, old } = restore;
@@ -127,7 +132,7 @@ async function laterChangeWarnings(restore: PlannedRestore): Promise<readonly st
   const isInformed =
     signersOf(newest ?? source.configuration).some(({ name }) => hasKeyOf(restore, name)) &&
     source.paths.every((each) => resolve(each) !== resolve(old)) &&
-    (await countEpochsInFile(old)) >= source.epochs.configuration.epoch;
+    (await hasEpochsOf(source, old));
   return [
     ...warnIf(
       changes.length > 0,
