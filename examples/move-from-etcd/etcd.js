@@ -18,8 +18,8 @@ const { root } = protobuf.parse(`syntax = "proto3";
   message Operation { Put put = 2; }
   message TxnRequest { repeated Operation success = 2; }
   message TxnResponse {}
-  message UserListRequest {}
-  message UserListResponse {}
+  message HashKVRequest { int64 revision = 1; }
+  message HashKVResponse {}
   message AuthenticateRequest { string name = 1; string password = 2; }
   message AuthenticateResponse { string token = 2; }`);
 
@@ -57,9 +57,9 @@ export class Etcd {
     this.#metadata = await this.#call('Auth', 'Authenticate', user);
   }
 
-  /** Tangaroa has no users, and names itself when it refuses to list them. */
+  /** Tangaroa names itself when it refuses to hash its keys. etcd hashes nothing for a future revision. */
   isTangaroa() {
-    return this.#call('Auth', 'UserList', {}).then(
+    return this.#call('Maintenance', 'HashKV', { revision: Number.MAX_SAFE_INTEGER }).then(
       () => false,
       (/** @type {Error} */ error) => error.message.includes('Tangaroa does not support'),
     );
