@@ -6,7 +6,7 @@ import {
 } from '../../src/backup/download-window.ts';
 import { limits } from '../../src/base/limits.ts';
 
-const SIZES = [
+const SIZES: readonly number[] = [
   limits.snapshotPartBytesMin,
   limits.snapshotPartBytesMax,
   limits.snapshotPartBytesMax,

@@ -154,7 +154,7 @@ test('L2: clients share a budget, and each peer has its own', async () => {
     await until(() => end.pongs.length > 0);
     return take.mock.contexts.at(-1);
   };
-  const budgets = [];
+  const budgets: unknown[] = [];
   for (const as of [{}, {}, { role: 'peer', id: 'alpha' }, { role: 'peer', id: 'gamma' }] as const)
     budgets.push(await budgetOf(as));
   expect(budgets).not.toContain(undefined);
@@ -168,7 +168,7 @@ test('L2: both ends of a client’s link bound its TLS records', async () => {
   onTestFinished(() => add.mockRestore());
   const tls = await certificates.of('beta');
   const { port } = (await stage.node('beta', LOOPBACK, undefined, undefined, tls)).links.address;
-  const events = { opened: vi.fn(), received() {}, closed() {} };
+  const events = { opened: vi.fn<() => void>(), received() {}, closed() {} };
   const dial = createNodeTransport(undefined, { ca: certificates.root.certificate });
   const connection = dial(`127.0.0.1:${port}`, events, 'beta');
   await until(() => events.opened.mock.calls.length > 0);
