@@ -117,7 +117,7 @@ async function restoreFrom(
   if (history.restorer === 'command') {
     const { code, err } = await stage.run('restore', ...sources, '--to', to, '--key', 'admin');
     if (code !== 0) return { state: null, lines: [err] };
-    lines.push(...err.split('\n'));
+    lines.push(...err.split('\n').map((line) => line.replace(/^warning: /u, '')));
   } else {
     using _ = vi.spyOn(process, 'emitWarning').mockImplementation((text) => {
       lines.push(String(text));
