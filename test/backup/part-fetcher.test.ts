@@ -135,3 +135,16 @@ test('F1, B2: a longer timeout lasts until the node answers quickly', async () =
   while (answersMs.length > 0) await source.read(digest(part));
   expect(timeoutsMs).toEqual([10_000, 20_000, 20_000, 10_000]);
 });
+
+test('B2: the timeout of a slow link reaches the node, and doubles from there', async () => {
+  const timeoutsMs: number[] = [];
+  const piece = (_: string, __: Hash, ___: number, { timeoutMs }: { timeoutMs: number }) => {
+    timeoutsMs.push(timeoutMs);
+    return Promise.reject(clientError('unreachable', 'no answer'));
+  };
+  const client = { nodes: ['n1'], leader: null, missing: [], snapshots: { piece } };
+  const source = new SnapshotPartFetcher(client as never, new AbortController().signal);
+  for (let count = 0; count < 4; count++)
+    await expect(source.read(digest(part), 40_000)).rejects.toThrow('no answer');
+  expect(timeoutsMs).toEqual([40_000, 80_000, 160_000, 160_000]);
+});

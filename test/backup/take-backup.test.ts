@@ -16,6 +16,8 @@ test('B2: a backup tries again, and if it fails, the earlier one stays', async (
   const command = ['backup', stage.path('kv'), '--key', 'admin'];
   const read = vi.spyOn(SnapshotPartFetcher.prototype, 'read').mockResolvedValueOnce(null);
   await stage.do(...command);
+  // The download window sets each timeout.
+  expect(read).toHaveBeenLastCalledWith(expect.any(String), 10_000);
   const { last } = await openBackup(stage.path('kv'));
 
   await stage.do('put', 'greeting', 'kia ora');
