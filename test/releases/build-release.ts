@@ -17,6 +17,7 @@ const COMMITS = {
   '0.11.0': 'f4cfda34a7c31fe036ce0a7448dca9c27315cd34',
   '0.12.0': '1e9134de12321ae01203d8ae7efe53b77fccd433',
   '0.13.0': 'e30c723277983ad3c3fb261cda1e0b93bd47e2fd',
+  '0.14.0': 'b2ae5f467f6bd0f834b7efda3162c44969a81325',
 };
 
 export const EARLIER_VERSIONS = Object.keys(COMMITS) as readonly (keyof typeof COMMITS)[];
