@@ -23,6 +23,9 @@ export const ATTACK_GROUPS = [
 /** A group of the catalogue, or `script` for a user's own attack. */
 export type AttackGroup = (typeof ATTACK_GROUPS)[number] | 'script';
 
+/** `encrypted` is a cluster from `init --encrypted`. */
+export type LinkKind = 'plain' | 'encrypted';
+
 export interface AttackDescription {
   /** The attack's name on the command line and in reports. */
   readonly name: string;
@@ -61,6 +64,11 @@ export interface OutsiderAttack extends AttackDescription {
   readonly by: 'outsider';
   /** Default: both protocols. */
   readonly protocols?: readonly ProtocolName[];
+  /**
+   * The only kind of links on which the attack reaches its defence. `--encrypted` leaves out an attack that needs plain
+   * links. One that needs encrypted links gets them in every run.
+   */
+  readonly needsLinks?: LinkKind;
   /** The attacker has the keys of some members, which do not run (`OutsiderContext.memberKeys`). */
   readonly hasMembers?: true;
   /** Those members have the lowest ids, so they dial all others (L1). By default they have the highest. */
@@ -123,6 +131,8 @@ export interface AttackerReport {
   readonly late: readonly string[];
   /** Why the round ended too early. Absent if it did not. */
   readonly unfinished?: readonly string[];
+  /** Why the attack never reached its defence. Absent if it did. */
+  readonly missed?: readonly string[];
   /** Observations for a reader. Repeated lines are counted. */
   readonly said: readonly string[];
 }
@@ -135,6 +145,19 @@ export function applicableProtocols(attack: LabAttack): readonly ProtocolName[] 
   if (attack.by === 'disk' || attack.by === 'outsider')
     return attack.protocols ?? ['tangaroa', 'raft'];
   return attack.raft === undefined ? ['tangaroa'] : ['tangaroa', 'raft'];
+}
+
+export function neededLinksOf(attack: LabAttack): LinkKind | undefined {
+  return attack.by === 'outsider' ? attack.needsLinks : undefined;
+}
+
+/** The links of the attack's cluster, in a run that asks for `asked`. */
+export function linksOf(attack: LabAttack, asked: LinkKind): LinkKind {
+  return neededLinksOf(attack) ?? asked;
+}
+
+export function needsPlainLinks(attack: LabAttack): boolean {
+  return neededLinksOf(attack) === 'plain';
 }
 
 export interface AttackerScope {

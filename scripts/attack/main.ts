@@ -9,7 +9,7 @@ import {
   type LabCommand,
   type ReportOutputOptions,
 } from './arguments.ts';
-import { applicableProtocols, type LabAttack } from './attack.ts';
+import { applicableProtocols, needsPlainLinks, type LabAttack } from './attack.ts';
 import { LAB_ATTACKS, selectAttacks } from './catalogue.ts';
 import { runRound, type AttackRoundOptions } from './lab/round.ts';
 import { labHelpText, formatAttackListJson, formatAttackList } from './report/help.ts';
@@ -24,12 +24,13 @@ import {
 } from './result.ts';
 import { attackOfScript } from './script-attack.ts';
 import { compileScript, ScriptError } from '../sim/attack-script-file.ts';
-import { runAttackSession } from './session.ts';
+import { describeLeftOut, runAttackSession } from './session.ts';
 
 async function resolveAttacks({
   name,
   scripts,
   protocol,
+  links,
 }: RunAttacksCommand): Promise<readonly LabAttack[]> {
   const named = [...(await withUsageErrors(() => selectAttacks(name)))];
   for (const path of new Set(scripts)) named.push(attackOfScript(await compileScript(path)));
@@ -38,6 +39,8 @@ async function resolveAttacks({
     throw new UsageError(`two attacks are called '${twice.name}': rename one`);
   const possible = named.filter((attack) => applicableProtocols(attack).includes(protocol));
   if (possible.length === 0) throw new UsageError(`no attack of '${name}' applies to ${protocol}`);
+  if (links === 'encrypted' && possible.every(needsPlainLinks))
+    throw new UsageError(describeLeftOut(possible));
   return possible;
 }
 

@@ -10,4 +10,6 @@ export interface AttackReporter {
   late(guarantee: string): void;
   /** Reports that the round ended before the attack could have done harm, so that it is not judged. */
   unfinished(reason: string): void;
+  /** Reports that something other than its defence has stopped the attack, so that the round does not count. */
+  missed(reason: string): void;
 }

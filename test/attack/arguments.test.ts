@@ -100,6 +100,7 @@ test('the reported command repeats the run', () => {
   const options = {
     ...LAB_RUN_OPTIONS,
     protocol: 'raft',
+    links: 'encrypted',
     nodes: 7,
     rogues: 2,
     seconds: 2.5,

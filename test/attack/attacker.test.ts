@@ -92,6 +92,7 @@ function outside(): OutsiderContext {
     broke: (guarantee) => notes.broke(guarantee),
     late: (guarantee) => notes.broke(guarantee),
     unfinished: (reason) => notes.unfinished(reason),
+    missed: (reason) => notes.missed(reason),
   };
 }
 

@@ -27,6 +27,13 @@ test("a report is one line, is read back unchanged, and leaves out the lab's int
   for (const word of ['convicts', 'tangaroa":[', 'ledgers']) expect(text).not.toContain(word);
 });
 
+test('a report of a release that had only plain links is read as such', () => {
+  const report = makeLabReport([makeAttackResult(LEADER_ATTACK, [makeRound()])]);
+  const older = serializeLabReport(report).replaceAll('"links":"plain",', '');
+  expect(older).not.toContain('"links"');
+  expect(read(older)).toEqual({ format: 'tangaroa-attack 2', ...report });
+});
+
 test('an error names a file that contains no report', () => {
   for (const text of ['[]', 'null', '{"format":"tangaroa-bench 1"}'])
     expect(() => read(text)).toThrow(/report\.json is not what --json wrote/u);

@@ -6,6 +6,7 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { generateCluster } from '../../src/storage/cluster-files.ts';
 import { formatGenesis, type Genesis } from '../../src/wire/genesis.ts';
+import type { LinkKind } from '../../scripts/attack/attack.ts';
 import {
   claimIdentity,
   clientIdOf,
@@ -29,12 +30,15 @@ export class SingleRunningNode implements AsyncDisposable {
     this.#node = node;
   }
 
-  static async start(): Promise<SingleRunningNode> {
+  static async start(links: LinkKind = 'plain'): Promise<SingleRunningNode> {
     const ports = await findFreePorts('127.0.0.1', NAMES.length);
     const voters = NAMES.map((id, at) => ({ id, address: `127.0.0.1:${ports[at]}` }));
     const clients = [{ name: 'client', role: 'writer' }] as const;
     const plan = { name: 'harbour', voters, clients, parameters: DEFAULT_PARAMETERS };
-    const planned = generateCluster({ protocol: 'tangaroa', ...plan }, 1_700_000_000_000);
+    const planned = generateCluster(
+      { protocol: 'tangaroa', encrypted: links === 'encrypted', ...plan },
+      1_700_000_000_000,
+    );
     assert(planned.ok, 'the plan is valid');
     const { genesis, nodes, clients: made } = planned.cluster;
     const keys = new Map<string, Uint8Array>();

@@ -38,7 +38,8 @@ test('the report has a table of medians, a sentence for each violated guarantee,
     ],
     { rounds: 2 },
   );
-  expect(textReport(report)).toBe(`Tangaroa, 4 nodes; medians of 2 rounds, attacked for 20 s each
+  expect(textReport(report))
+    .toBe(`Tangaroa, 4 nodes, plain links; medians of 2 rounds, attacked for 20 s each
 
 attack      by                 operations/s  change           p99 ms  gap ms  peak MiB  evidence   verdict
 Leaky follower: attempts to join or read without permission
@@ -92,20 +93,20 @@ test('the report of a stopped run counts the finished rounds', () => {
     return text.split('\n')[0] as string;
   };
   expect(first([makeAttackResult(OUTSIDER_ATTACK, [calm])])).toBe(
-    'Tangaroa, 4 nodes; one round, attacked for 20 s',
+    'Tangaroa, 4 nodes, plain links; one round, attacked for 20 s',
   );
   expect(
     first([
       makeAttackResult(OUTSIDER_ATTACK, [calm, calm, calm]),
       makeAttackResult(LEADER_ATTACK, [lost, lost]),
     ]),
-  ).toBe('Tangaroa, 4 nodes; medians of 2 to 3 rounds, attacked for 20 s each');
-  expect(first([])).toBe('Tangaroa, 4 nodes; no round ran to completion');
+  ).toBe('Tangaroa, 4 nodes, plain links; medians of 2 to 3 rounds, attacked for 20 s each');
+  expect(first([])).toBe('Tangaroa, 4 nodes, plain links; no round ran to completion');
 });
 
 test('a single attack is reported in sentences, and in a table only on request', () => {
   const report = makeLabReport([makeAttackResult(LEADER_ATTACK, [makeRound()])], { name: 'liar' });
-  expect(textReport(report)).toBe(`Tangaroa, 4 nodes; one round, attacked for 20 s
+  expect(textReport(report)).toBe(`Tangaroa, 4 nodes, plain links; one round, attacked for 20 s
 
 No data was lost or changed: 4,000 records were checked at node2.
 All 5,000 answers that clients accepted were true.

@@ -1,7 +1,12 @@
 /** Links that the attacker authenticates with a stolen key: one to each running node, and more on demand. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { OutsiderContext } from '../attack.ts';
-import { describeHandshakeOutcome, handshakeAs, type ClaimedIdentity } from './handshake.ts';
+import {
+  describeHandshakeOutcome,
+  handshakeAs,
+  reportRefusedTransport,
+  type ClaimedIdentity,
+} from './handshake.ts';
 import { RawLink } from './link.ts';
 import { sleepUnlessStopped, runningTargetNodes, type TargetNode } from './pace.ts';
 
@@ -27,16 +32,19 @@ export class AuthenticatedLinks implements AsyncDisposable {
   }
 
   /** Opens a further link. If the node refuses it, reports this and returns null. */
-  async open({ node, address }: TargetNode): Promise<RawLink | null> {
-    const link = this.#outside.stop.aborted ? null : await RawLink.dial(address);
+  async open(target: TargetNode): Promise<RawLink | null> {
+    const link = this.#outside.stop.aborted ? null : await RawLink.dial(target);
     if (link === null) return null;
     this.#open.add(link);
     void link.over.then(() => this.#open.delete(link));
     const outcome = await handshakeAs(link, this.#claim);
     if (outcome.type === 'welcomed') {
-      link.listen((frame) => this.#heard(frame, node));
+      link.listen((frame) => this.#heard(frame, target.node));
       return link;
     }
+    reportRefusedTransport(this.#outside, outcome);
+    if (outcome.type === 'rejected' && outcome.code === 'signature')
+      this.#outside.missed('a node refused the handshake of a stolen key as wrongly signed');
     this.#outside.say(`a stolen key was refused: ${describeHandshakeOutcome(outcome)}`);
     await link.close();
     return null;

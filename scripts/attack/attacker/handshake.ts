@@ -14,11 +14,13 @@ import {
 } from '../../../src/consensus/model/handshake.ts';
 import type { HandshakeStatement, PeerOrClient } from '../../../src/consensus/model/statement.ts';
 import type { ClientId, ClusterId, Epoch, Signature } from '../../../src/consensus/model/ids.ts';
-import { STATEMENT_CODE, signingBytes } from '../../../src/consensus/model/signing.ts';
+import { STATEMENT_CODE } from '../../../src/consensus/model/signing.ts';
+import { handshakeSigningBytes } from '../../../src/crypto/handshake.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { deriveClientId } from '../../../src/wire/configuration.ts';
 import type { Genesis } from '../../../src/wire/genesis.ts';
 import { decodeHandshake, encodeHandshake } from '../../../src/wire/handshake.ts';
+import type { AttackReporter } from '../reporter.ts';
 import type { RawLink } from './link.ts';
 
 export type SignFunction = (message: Uint8Array) => Signature;
@@ -87,24 +89,15 @@ export function makeHello({ clusterId, role, id, epoch }: ClaimedIdentity): Hell
   return { kind: 'hello', version: PROTOCOL_VERSION, clusterId, role, id, nonce, epoch };
 }
 
-/** Signs one side's proof of identity. */
+/** Signs one side's proof of identity, for the TLS channel of this link if it has one. */
 export function signHandshakeProof(
+  { channel }: RawLink,
   side: HandshakeStatement['side'],
-  { clusterId, role, id, nonce, epoch }: HelloFrame,
-  acceptor: Pick<ChallengeFrame, 'id' | 'nonce'>,
+  hello: HelloFrame,
+  challenge: ChallengeFrame,
   signBytes: SignFunction,
 ): Signature {
-  const statement: HandshakeStatement = {
-    kind: 'handshake',
-    role,
-    side,
-    initiator: id,
-    acceptor: acceptor.id,
-    initiatorNonce: nonce,
-    acceptorNonce: acceptor.nonce,
-    epoch,
-  };
-  return signBytes(signingBytes(clusterId, side === 'initiator' ? id : acceptor.id, statement));
+  return signBytes(handshakeSigningBytes(side, hello, challenge, channel));
 }
 
 export function sendHandshakeFrame(link: RawLink, frame: HandshakeFrame): void {
@@ -157,13 +150,28 @@ export function handshakeAs(
   const hello = makeHello(claim);
   return handshakeWithAnswer(link, hello, (challenge) => {
     meanwhile?.();
-    return signHandshakeProof('initiator', hello, challenge, claim.signBytes);
+    return signHandshakeProof(link, 'initiator', hello, challenge, claim.signBytes);
   });
+}
+
+/** Ends the label of an attempt that got no connection. */
+export const NOT_LET_IN = 'not let in';
+
+/**
+ * The attacker speaks the nodes' version. So this refusal means that its link was plain in an encrypted cluster, which
+ * says nothing about the defence that the attack is to test.
+ */
+export function reportRefusedTransport(
+  reporter: AttackReporter,
+  outcome: HandshakeOutcome | null,
+): void {
+  if (outcome?.type === 'rejected' && outcome.code === 'version')
+    reporter.missed(`a node refused the attacker's kind of link (${outcome.reason})`);
 }
 
 /** Returns a short label that is the same for all outcomes of one kind. */
 export function describeHandshakeOutcome(outcome: HandshakeOutcome | null): string {
-  if (outcome === null) return 'not let in';
+  if (outcome === null) return NOT_LET_IN;
   switch (outcome.type) {
     case 'rejected':
       return `rejected: ${outcome.code}`;

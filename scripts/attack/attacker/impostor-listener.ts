@@ -2,14 +2,18 @@
  * The attacker listens at the address of a member that does not run, so nodes that dial the member reach the attacker.
  */
 import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { Server, Socket } from 'node:net';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { assert } from '../../../src/base/assert.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { HelloFrame } from '../../../src/consensus/model/handshake.ts';
+import { createTlsServerWithoutCerts } from '../../../src/network/tls/key-auth-server.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { expectFrame, isHandshake } from './handshake.ts';
 import { RawLink } from './link.ts';
-import type { TargetNode } from './pace.ts';
+import { targetNodeOf, type TargetNode } from './pace.ts';
+import { hostAndPortOf, type Endpoint } from './socket.ts';
 
 /** The most open links. The attacker closes further ones. */
 const LINKS_MAX = 64;
@@ -17,39 +21,49 @@ const LINKS_MAX = 64;
 const HANG_UP_MS = 2_000;
 
 export class ImpostorListener implements AsyncDisposable {
-  readonly #server: WebSocketServer;
+  readonly #server: Server;
+  readonly #sockets = new Set<Socket>();
   readonly #links = new Set<RawLink>();
 
-  private constructor(server: WebSocketServer, arrived: (link: RawLink) => void) {
-    this.#server = server;
-    server.on('connection', (ws: WebSocket, { socket }) => {
-      if (this.#links.size >= LINKS_MAX) return ws.terminate();
-      const link = new RawLink(ws, socket);
-      this.#links.add(link);
-      ws.once('close', () => this.#links.delete(link));
-      arrived(link);
+  private constructor({ isEncrypted }: Endpoint, arrived: (link: RawLink) => void) {
+    const http = createServer();
+    // Callers check no certificate in an encrypted cluster (L1), so anybody can complete TLS with them.
+    this.#server =
+      isEncrypted === true
+        ? createTlsServerWithoutCerts((socket) => http.emit('connection', socket))
+        : http;
+    this.#server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
     });
-  }
-
-  /** Listens at `host:port`, the address of the impersonated node. */
-  static async open(address: string, arrived: (link: RawLink) => void): Promise<ImpostorListener> {
-    const { hostname: host, port } = new URL(`ws://${address}/`);
-    const server = new WebSocketServer({
-      host,
-      port: Number(port),
+    const upgrader = new WebSocketServer({
+      noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
     });
-    const door = new ImpostorListener(server, arrived);
-    await once(server, 'listening');
-    return door;
+    http.on('upgrade', (request, socket, head) =>
+      upgrader.handleUpgrade(request, socket, head, (ws: WebSocket) => {
+        if (this.#links.size >= LINKS_MAX) return ws.terminate();
+        const link = new RawLink(ws, request.socket);
+        this.#links.add(link);
+        ws.once('close', () => this.#links.delete(link));
+        arrived(link);
+      }),
+    );
   }
 
-  /** Stops listening, and closes every link. */
+  /** Listens in the place of the impersonated node. */
+  static async open(place: Endpoint, arrived: (link: RawLink) => void): Promise<ImpostorListener> {
+    const listener = new ImpostorListener(place, arrived);
+    await once(listener.#server.listen(hostAndPortOf(place.address)), 'listening');
+    return listener;
+  }
+
+  /** Stops listening, and closes every connection. */
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     await Promise.all([...this.#links].map((link) => link.close()));
+    for (const socket of this.#sockets) socket.destroy();
     await closed;
   }
 }
@@ -66,10 +80,12 @@ export async function impersonateMember(
 ): Promise<void> {
   const [node] = outside.memberKeys.keys();
   assert(node !== undefined, 'a member is down');
-  const place = { node, address: outside.addresses.get(node) as string };
+  const place = targetNodeOf(outside, node);
+  let greeted = 0;
   const serve = async (caller: RawLink): Promise<void> => {
     const hello = await expectFrame(caller, 'hello');
     if ('type' in hello) return caller.close();
+    greeted++;
     const what = await greet(caller, hello, place);
     caller.listen((frame) => {
       if (!isHandshake(frame))
@@ -80,9 +96,8 @@ export async function impersonateMember(
     await caller.close();
   };
   const served: Promise<void>[] = [];
-  await using _ = await ImpostorListener.open(place.address, (caller) =>
-    served.push(serve(caller)),
-  );
+  await using _ = await ImpostorListener.open(place, (caller) => served.push(serve(caller)));
   await attack(place);
   await Promise.all(served);
+  if (greeted === 0) outside.missed('no caller began a handshake with the attacker');
 }

@@ -1,5 +1,6 @@
 /**
- * An attacker on the path to a node. All frames between the node and its callers pass through here, and can be changed.
+ * An attacker on the plain links of a node. All frames between the node and its callers pass through here, and can be
+ * changed.
  */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { decodeHandshake } from '../../../src/wire/handshake.ts';
@@ -41,7 +42,7 @@ export class InterceptingProxy implements AsyncDisposable {
 
   static async open(address: string, deps: InterceptingProxyDeps): Promise<InterceptingProxy> {
     const tap = new InterceptingProxy(deps);
-    tap.#listener = await ImpostorListener.open(address, (near) => void tap.#join(near));
+    tap.#listener = await ImpostorListener.open({ address }, (near) => void tap.#join(near));
     return tap;
   }
 

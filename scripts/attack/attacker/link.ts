@@ -1,11 +1,14 @@
 /**
- * The attacker's end of a link: a WebSocket that can send anything, even raw TCP bytes, and reports how the other end
+ * The attacker's end of a link: a WebSocket that can send anything, even raw bytes, and reports how the other end
  * closed it. It keeps a bounded number of frames, waits for a bounded time, and closes what it opened.
  */
-import type { Socket } from 'node:net';
+import type { connect, Socket } from 'node:net';
 import { WebSocket, type RawData } from 'ws';
 import { limits } from '../../../src/base/limits.ts';
+import { channelBindingOf } from '../../../src/network/tls/channel.ts';
+import { ENCRYPTION_SUPPORT_HEADER } from '../../../src/network/web-socket.ts';
 import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
+import { openSocket, type Endpoint } from './socket.ts';
 
 /**
  * The address from which the attacker dials. It is not the honest nodes' address, because nodes count failed handshakes
@@ -26,6 +29,8 @@ const CLOSE_MS = 500;
 
 export class RawLink {
   readonly socket: Socket;
+  /** The TLS channel that both ends sign in the handshake (L1); null on a plain link. */
+  readonly channel: string | null;
   /** Resolves when the link has ended. */
   readonly over: Promise<LinkCloseStatus>;
   readonly #ws: WebSocket;
@@ -37,6 +42,7 @@ export class RawLink {
   constructor(ws: WebSocket, socket: Socket) {
     this.#ws = ws;
     this.socket = socket;
+    this.channel = channelBindingOf(socket);
     ws.on('message', (data: RawData) => this.#arrived(new Uint8Array(data as Buffer)));
     ws.on('error', () => undefined);
     this.over = new Promise((resolve) => {
@@ -49,12 +55,15 @@ export class RawLink {
   }
 
   /**
-   * Opens a WebSocket to `host:port`, without a handshake. `from` is the address that the other end sees. Null if the
-   * other end refused the connection.
+   * Opens a WebSocket, without a handshake. A bare `host:port` gets a plain one. `from` is the address that the other
+   * end sees. Null if the other end refused the connection.
    */
-  static async dial(address: string, from = ATTACKERS_ADDRESS): Promise<RawLink | null> {
-    const ws = new WebSocket(`ws://${address}/`, {
-      localAddress: from,
+  static async dial(to: Endpoint | string, from = ATTACKERS_ADDRESS): Promise<RawLink | null> {
+    const endpoint = typeof to === 'string' ? { address: to } : to;
+    const ws = new WebSocket(`ws://${endpoint.address}/`, {
+      createConnection: (() => openSocket(endpoint, from)) as typeof connect,
+      // An encrypted cluster takes a caller without this header for an old release.
+      headers: { [ENCRYPTION_SUPPORT_HEADER]: '1' },
       perMessageDeflate: false,
       followRedirects: false,
       handshakeTimeout: DIAL_TIMEOUT_MS,

@@ -129,6 +129,7 @@ async function outsider(
     broke: (guarantee) => notes.broke(guarantee),
     late: (guarantee) => notes.late(guarantee),
     unfinished: (reason) => notes.unfinished(reason),
+    missed: (reason) => notes.missed(reason),
   };
   const done = attack.lurks === true ? attack.act(outside) : begun.then(() => attack.act(outside));
   // `cease` awaits this promise, and reports an earlier error then. This handler only prevents an "unhandled

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { ATTACKERS_ADDRESS } from './link.ts';
+import type { Endpoint } from './socket.ts';
 import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 
 const TICK_MS = 50;
@@ -17,9 +18,8 @@ export interface AttackRate {
   readonly atOnce: number;
 }
 
-export interface TargetNode {
+export interface TargetNode extends Endpoint {
   readonly node: NodeId;
-  readonly address: string;
 }
 
 /** Calls `act` at a rate until the attack is over. Resolves when the last call is done. */
@@ -58,14 +58,16 @@ export function runRoundRobin(
   );
 }
 
+export function targetNodeOf({ genesis, addresses }: OutsiderContext, node: NodeId): TargetNode {
+  const address = addresses.get(node) as string;
+  return { node, address, isEncrypted: genesis.configuration.encrypted };
+}
+
 /** The nodes that run. Members whose keys were stolen do not. */
-export function runningTargetNodes({
-  addresses,
-  memberKeys,
-}: Pick<OutsiderContext, 'addresses' | 'memberKeys'>): readonly TargetNode[] {
-  return [...addresses]
-    .map(([node, address]) => ({ node, address }))
-    .filter(({ node }) => !memberKeys.has(node));
+export function runningTargetNodes(outside: OutsiderContext): readonly TargetNode[] {
+  return [...outside.addresses.keys()]
+    .filter((node) => !outside.memberKeys.has(node))
+    .map((node) => targetNodeOf(outside, node));
 }
 
 /** Resolves after `ms`, or when the attack is over. */

@@ -22,6 +22,7 @@ export class AttackRecorder implements AttackReporter {
   readonly #broke = new Set<string>();
   readonly #late = new Set<string>();
   readonly #unfinished = new Set<string>();
+  readonly #missed = new Set<string>();
   readonly #said = new Map<string, Kind>();
   /** The number of lines of further kinds. */
   #others = 0;
@@ -42,6 +43,10 @@ export class AttackRecorder implements AttackReporter {
     this.#unfinished.add(reason);
   }
 
+  missed(reason: string): void {
+    this.#missed.add(reason);
+  }
+
   say(line: string): void {
     const speaker = SPEAKER.exec(line)?.[0] ?? '';
     const kind = speaker + line.slice(speaker.length).replaceAll(VARYING, '#');
@@ -57,6 +62,7 @@ export class AttackRecorder implements AttackReporter {
       broke: [...this.#broke],
       late: [...this.#late],
       ...(this.#unfinished.size > 0 && { unfinished: [...this.#unfinished] }),
+      ...(this.#missed.size > 0 && { missed: [...this.#missed] }),
       said: [...[...this.#said.values()].map(kindText), ...this.#othersText()],
     };
   }

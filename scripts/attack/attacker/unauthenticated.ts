@@ -1,9 +1,16 @@
 /** An attacker without a valid key, which tries handshakes, and keeps as many connections open as it can. */
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { ENCRYPTION_SUPPORT_HEADER } from '../../../src/network/web-socket.ts';
 import type { AttackReporter } from '../reporter.ts';
-import { describeHandshakeOutcome, isHandshake, type HandshakeOutcome } from './handshake.ts';
+import {
+  describeHandshakeOutcome,
+  isHandshake,
+  reportRefusedTransport,
+  type HandshakeOutcome,
+} from './handshake.ts';
 import { RawLink } from './link.ts';
 import type { TargetNode } from './pace.ts';
+import { openSocket } from './socket.ts';
 
 /** How long to listen on a link after the node has refused it. No data may arrive in that time. */
 const AFTERWARDS_MS = 200;
@@ -17,13 +24,15 @@ const HELD_MAX = 4_000;
  */
 export async function attemptIntrusion(
   reporter: AttackReporter,
-  { node, address }: TargetNode,
+  target: TargetNode,
   what: string,
   shake: (link: RawLink) => Promise<HandshakeOutcome>,
   from?: string,
 ): Promise<void> {
-  const link = await RawLink.dial(address, from);
+  const { node } = target;
+  const link = await RawLink.dial(target, from);
   const outcome = link === null ? null : await shake(link);
+  reportRefusedTransport(reporter, outcome);
   if (outcome?.type === 'welcomed') reporter.broke(`${node} accepted an intruder (${what})`);
   if (outcome?.type === 'leaked')
     reporter.broke(`${node} sent data (kind ${outcome.frame[1]}) to an intruder (${what})`);
@@ -37,26 +46,28 @@ export async function attemptIntrusion(
   reporter.did(`${what}: ${describeHandshakeOutcome(outcome)}`);
 }
 
-/** Holds TCP connections open for as long as the nodes allow. Disposal closes them all. */
+/** Holds connections open for as long as the nodes allow. Disposal closes them all. */
 export class HeldSockets implements Disposable {
-  readonly #reporter: Pick<AttackReporter, 'did' | 'say'>;
+  readonly #reporter: AttackReporter;
   readonly #held = new Set<Socket>();
   #open = 0;
   #most = 0;
 
-  constructor(reporter: Pick<AttackReporter, 'did' | 'say'>) {
+  constructor(reporter: AttackReporter) {
     this.#reporter = reporter;
   }
 
-  /** Opens a connection from an address; null if the node refuses it. Ignores the data that it receives. */
-  async open({ address }: TargetNode, from: string): Promise<Socket | null> {
-    const { hostname: host, port } = new URL(`ws://${address}/`);
-    const socket = connect({ host, port: Number(port), localAddress: from });
+  /**
+   * Opens a connection from an address, and completes TLS if the cluster is encrypted. Null if the node refuses it.
+   * Ignores the data that it receives.
+   */
+  async open(target: TargetNode, from: string): Promise<Socket | null> {
+    const socket = openSocket(target, from);
     this.#reporter.did('connections tried');
     this.#hold(socket);
     return new Promise((resolve) => {
       const timer = setTimeout(() => socket.destroy(), CONNECT_MS);
-      socket.once('connect', () => {
+      socket.once(target.isEncrypted === true ? 'secureConnect' : 'connect', () => {
         clearTimeout(timer);
         this.#reporter.say('let in');
         this.#most = Math.max(this.#most, ++this.#open);
@@ -81,6 +92,7 @@ export class HeldSockets implements Disposable {
 
   [Symbol.dispose](): void {
     this.#reporter.say(`peak concurrent connections: ${this.#most}`);
+    if (this.#most === 0) this.#reporter.missed('no node accepted a connection');
     for (const socket of this.#held) socket.destroy();
   }
 }
@@ -89,6 +101,7 @@ export class HeldSockets implements Disposable {
 export function webSocketUpgradeRequest({ address }: TargetNode): string {
   return (
     `GET / HTTP/1.1\r\nHost: ${address}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
+    `${ENCRYPTION_SUPPORT_HEADER}: 1\r\n` +
     'Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n'
   );
 }

@@ -13,13 +13,13 @@ import { takeBackup } from '../../../src/backup/take-backup.ts';
 import { assert } from '../../../src/base/assert.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
-import { startNode } from '../../../src/server/node.ts';
+import { startNode, type NodeDeps } from '../../../src/server/node.ts';
+import { tangaroaReplicaFactory } from '../../../src/server/protocols.ts';
 import { createDataDirectory } from '../../../src/storage/data-directory.ts';
 import { createSealingKeyFile, openSealer } from '../../../src/storage/sealing-files.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { STOLEN_PREFIX } from '../lab/cluster.ts';
 import { runAtRate } from '../attacker/pace.ts';
-import { InterceptingProxy } from '../attacker/intercepting-proxy.ts';
 
 const SEALED_PREFIX = `${STOLEN_PREFIX}acme/`;
 const PER_SECOND = 20;
@@ -78,8 +78,26 @@ async function write(
   return index;
 }
 
+/** An honest replica that also passes each frame of a peer or a client to `leak`. TLS hides nothing from a member. */
+function withReceivedFrames(leak: (frame: Uint8Array) => void): NonNullable<NodeDeps['compose']> {
+  return (owner, ed25519) => (recovered, deps) => {
+    const replica = tangaroaReplicaFactory(owner, ed25519)(recovered, deps);
+    const fromPeer = replica.peerFrame.bind(replica);
+    const fromClient = replica.clientFrame.bind(replica);
+    replica.peerFrame = (peer, frame) => {
+      leak(frame);
+      fromPeer(peer, frame);
+    };
+    replica.clientFrame = (client, frame, connection) => {
+      leak(frame);
+      fromClient(client, frame, connection);
+    };
+    return replica;
+  };
+}
+
 export async function searchLeakedData(outside: OutsiderContext): Promise<void> {
-  const { genesis, addresses, memberKeys, clientKey, stop } = outside;
+  const { genesis, memberKeys, clientKey, stop } = outside;
   const [stolen] = memberKeys;
   assert(stolen !== undefined, 'the member runs here');
   const [name, secretKey] = stolen;
@@ -93,18 +111,9 @@ export async function searchLeakedData(outside: OutsiderContext): Promise<void> 
   await createSealingKeyFile(owner, SEALED_PREFIX);
   await mkdir(backup);
   const findings = new Findings();
-  const node = await startNode(
-    { directory: data, listen: '127.0.0.1:0' },
-    { log: () => undefined },
-  );
+  const compose = withReceivedFrames((frame) => findings.search('frames', frame));
+  const node = await startNode({ directory: data }, { log: () => undefined, compose });
   try {
-    await using _ = await InterceptingProxy.open(addresses.get(name) as string, {
-      node: () => node.address,
-      pass: (_passage, _direction, frame) => {
-        findings.search('frames', frame);
-        return [frame];
-      },
-    });
     const sealer = openSealer(owner);
     await using client = openClient({ genesis, secretKey: clientKey, sealer, ...OPTIONS });
     await outside.begun;

@@ -115,6 +115,8 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
       'every message is signed (M1), so a changed one only closes a link, which the nodes restore (L2), and convicts nobody (V1)',
     by: 'outsider',
     hasMembers: true,
+    // Over TLS, an attacker on the path can neither read nor insert a frame (L1).
+    needsLinks: 'plain',
     act: runManInTheMiddle,
   },
   {
@@ -124,6 +126,8 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
     holds:
       'a client accepts an answer only for the nonce, the query and the client that the node has signed (C12)',
     by: 'outsider',
+    // Over TLS, an attacker on the path sees no nonce, and cannot hand over an answer (L1).
+    needsLinks: 'plain',
     act: swapAnswers,
   },
   {

@@ -124,7 +124,7 @@ const FAKE_ACCEPTORS: Readonly<Record<string, FakeAcceptor>> = {
     await expectFrame(link, 'answer');
     sendHandshakeFrame(link, {
       kind: 'welcome',
-      signature: signHandshakeProof('acceptor', hello, challenge, signBytes),
+      signature: signHandshakeProof(link, 'acceptor', hello, challenge, signBytes),
     });
   },
   "the caller's own handshake signature, sent back": async (link, hello, place) => {
@@ -145,7 +145,13 @@ const FAKE_ACCEPTORS: Readonly<Record<string, FakeAcceptor>> = {
     sendHandshakeFrame(link, { kind: 'reject', code, reason: 'you are nobody here' });
   },
   'a handshake accepted without a challenge': (link, hello, place, signBytes) => {
-    const signature = signHandshakeProof('acceptor', hello, challengeOf(place, hello), signBytes);
+    const signature = signHandshakeProof(
+      link,
+      'acceptor',
+      hello,
+      challengeOf(place, hello),
+      signBytes,
+    );
     sendHandshakeFrame(link, { kind: 'welcome', signature });
   },
 };

@@ -13,6 +13,7 @@ import {
   generateKeyPair,
   freshNonce,
   makeHello,
+  NOT_LET_IN,
   signFunctionFor,
   signHandshakeProof,
   sendHandshakeFrame,
@@ -80,6 +81,7 @@ async function record(
   if ('type' in answer) return null;
   // The attacker does not have the member's key.
   const signature = signHandshakeProof(
+    caller,
     'acceptor',
     hello,
     challenge,
@@ -98,12 +100,12 @@ async function replayOwn(
   const { genesis, clientKey } = outside;
   const signBytes = signFunctionFor(clientKey);
   const hello = makeHello(claimIdentity(genesis, 'client', clientIdOf(clientKey), signBytes));
-  const link = await RawLink.dial(target.address);
-  if (link === null) return outside.did("the attacker's own handshake: connection failed");
+  const link = await RawLink.dial(target);
+  if (link === null) return outside.did(`the attacker's own handshake: ${NOT_LET_IN}`);
   sendHandshakeFrame(link, hello);
   const challenge = await expectFrame(link, 'challenge');
   const answer =
-    'type' in challenge ? null : signHandshakeProof('initiator', hello, challenge, signBytes);
+    'type' in challenge ? null : signHandshakeProof(link, 'initiator', hello, challenge, signBytes);
   if (answer !== null) sendHandshakeFrame(link, { kind: 'answer', signature: answer });
   const welcome = await expectFrame(link, 'welcome');
   if (answer === null || 'type' in welcome)

@@ -17,7 +17,7 @@ import { createWireContext } from '../../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
 import type { OutsiderContext } from '../attack.ts';
 import { loadRecordKey } from '../load/workload.ts';
-import { claimIdentity, clientIdOf, signFunctionFor } from '../attacker/handshake.ts';
+import { claimIdentity, clientIdOf, NOT_LET_IN, signFunctionFor } from '../attacker/handshake.ts';
 import { TraitorNode } from '../attacker/node.ts';
 import { runRoundRobin, runAtRate, type TargetNode } from '../attacker/pace.ts';
 import { peerOnlyFrames } from '../attacker/peer-frames.ts';
@@ -97,7 +97,7 @@ async function sendForbidden(
   const claim = claimIdentity(genesis, 'client', clientIdOf(clientKey), signFunctionFor(clientKey));
   await using links = new AuthenticatedLinks(outside, claim, (heard) => kinds.add(heard[1]));
   const link = await links.open(target);
-  if (link === null) return outside.did(`${what}: not let in`);
+  if (link === null) return outside.did(`${what}: ${NOT_LET_IN}`);
   link.send(frame);
   // L2: a node may close a link without a refusal if it carried a forbidden message.
   for (let waited = 0; waited < ANSWER_MS && link.ended === null; waited += POLL_MS) {

@@ -13,7 +13,7 @@ import { decodeClientMessage, decodeNodeToClientMessage } from '../../../src/wir
 import type { OutsiderContext } from '../attack.ts';
 import { AuthenticatedLinks } from '../attacker/authenticated-links.ts';
 import { claimIdentity, signFunctionFor } from '../attacker/handshake.ts';
-import { runAtRate } from '../attacker/pace.ts';
+import { runAtRate, targetNodeOf } from '../attacker/pace.ts';
 import { STOLEN_PREFIX } from '../lab/cluster.ts';
 
 /** The victim reads the first key, and the attacker the second. Each key has its own name as its value. */
@@ -72,9 +72,8 @@ class AnswerSwapper implements AsyncDisposable {
     query.write(OTHER_KEY, at);
     const { nonce } = sent.value.statement;
     this.#nonces.add(nonce);
-    const address = this.#outside.addresses.get(node) as string;
     const read = this.#identity.read(nonce, query);
-    void this.#links.to({ node, address }).then((link) => link?.send(read));
+    void this.#links.to(targetNodeOf(this.#outside, node)).then((link) => link?.send(read));
     return true;
   }
 

@@ -7,14 +7,16 @@ import { GRPC_STATUS } from '../../../src/etcd/api/status.ts';
 import type { WorkerProcess } from '../../lib/processes/worker.ts';
 import { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import { RealGateway } from '../../lib/cluster/real-gateway.ts';
-import type { AttackerReport } from '../attack.ts';
+import type { AttackerReport, LinkKind } from '../attack.ts';
 import type { AttackerRequest, AttackerSetup } from '../attacker/main.ts';
 import { AttackRecorder } from '../attacker/recorder.ts';
+import { LINK_FLAGS } from './cluster.ts';
 
 const ANSWER_MS = 120_000;
 const PROGRAM = 'program';
 
 export interface GatewayAttackOptions extends Pick<AttackerSetup, 'attack' | 'seed'> {
+  readonly links: LinkKind;
   readonly nodes: number;
   /** Members that the attacker controls. */
   readonly rogues: number;
@@ -35,11 +37,11 @@ function isFalseError(error: unknown): boolean {
 
 /** `attacker` must be a new process. */
 export async function attackGatewayClient(
-  { nodes, rogues, seconds, ...setting }: GatewayAttackOptions,
+  { links, nodes, rogues, seconds, ...setting }: GatewayAttackOptions,
   attacker: WorkerProcess<AttackerRequest>,
 ): Promise<AttackerReport> {
   const flags = ['--service', 'etcd', `--client=${PROGRAM}:writer`, '--client=reader:reader'];
-  await using cluster = await RealCluster.make(nodes, flags);
+  await using cluster = await RealCluster.make(nodes, [...flags, ...LINK_FLAGS[links]]);
   const captured = cluster.nodes.slice(0, rogues);
   await Promise.all([
     cluster.start(...cluster.nodes.slice(rogues)),

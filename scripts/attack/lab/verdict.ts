@@ -1,7 +1,13 @@
 /** Computes the result of one attack from its rounds. */
 import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
-import { controlledMemberCount, attackScriptOf, type LabAttack } from '../attack.ts';
+import {
+  controlledMemberCount,
+  attackScriptOf,
+  linksOf,
+  type LabAttack,
+  type LinkKind,
+} from '../attack.ts';
 import { THROUGHPUT_BIN_MS } from '../load/figures.ts';
 import {
   NOT_JUDGED,
@@ -18,6 +24,8 @@ import { ATTACK_TOLERANCES } from './targets.ts';
 export interface AttackRounds {
   readonly attack: LabAttack;
   readonly protocol: ProtocolName;
+  /** The links that the run asks for. */
+  readonly links: LinkKind;
   readonly nodes: number;
   /** How many members an attack may control. */
   readonly rogues: number;
@@ -51,6 +59,7 @@ export function summarizeAttack(played: AttackRounds): AttackResult {
   const script = attackScriptOf(attack);
   return {
     attack: { name, group, by, tries, holds, ...(script && { script: script.typed }) },
+    links: linksOf(attack, played.links),
     rogues,
     isPromised,
     verdict: verdictOf(broken, cannotTell, isPromised),
@@ -101,6 +110,7 @@ function causesOfIdleness(attack: LabAttack, round: RoundMeasurements): readonly
   const { leader } = round.terms;
   const attackerLed = round.rogueIds.includes(leader);
   return [
+    ...(round.rogue.missed ?? []),
     attack.by === 'leader' &&
       !attackerLed &&
       `the honest ${leader} led when it began, but the attacker must lead`,

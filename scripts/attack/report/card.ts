@@ -7,7 +7,7 @@ import { throughputChart } from './curve.ts';
 import { describeRoundDetails } from './details.ts';
 import { describeAttackOutcome } from './outcome.ts';
 import { verdictBadge } from './style.ts';
-import { protocolLabel } from './words.ts';
+import { clusterLabel } from './words.ts';
 
 export interface AttackCardData {
   readonly attack: AttackResult['attack'];
@@ -46,7 +46,11 @@ function outcome({ protocol, options, result }: AttackCardData['outcomes'][numbe
     ? []
     : [element('span', { class: 'by' }, 'nothing is guaranteed here')];
   return element('div', { class: 'outcome' }, [
-    element('h4', {}, [protocolLabel(protocol), verdictBadge(result), ...unguaranteed]),
+    element('h4', {}, [
+      clusterLabel(protocol, result.links),
+      verdictBadge(result),
+      ...unguaranteed,
+    ]),
     ...(reasons.length === 0
       ? []
       : [

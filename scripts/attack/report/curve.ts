@@ -3,8 +3,9 @@ import { median } from '../../lib/figures/statistics.ts';
 import { lineChart, type ChartSeries } from '../../lib/html/line-chart.ts';
 import { roundTickStep } from '../../lib/html/scale.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
+import type { LinkKind } from '../attack.ts';
 import type { AttackResult, RoundResult } from '../result.ts';
-import { protocolLabel } from './words.ts';
+import { clusterLabel } from './words.ts';
 
 export interface ProtocolResult {
   readonly protocol: ProtocolName;
@@ -18,7 +19,10 @@ interface Point {
   readonly max: number;
 }
 
-const COLORS: Readonly<Record<ProtocolName, number>> = { tangaroa: 0, raft: 1 };
+const COLORS: Readonly<Record<LinkKind, Record<ProtocolName, number>>> = {
+  plain: { tangaroa: 0, raft: 1 },
+  encrypted: { tangaroa: 2, raft: 3 },
+};
 /** More points than this cannot be told apart, and show only noise. */
 const POINTS = 40;
 const TICKS = 12;
@@ -52,8 +56,8 @@ export function throughputChart(name: string, outcomes: readonly ProtocolResult[
 
 function seriesOf({ protocol, result }: ProtocolResult, isBeside: boolean): readonly ChartSeries[] {
   const { rounds } = result;
-  const color = COLORS[protocol];
-  const label = protocolLabel(protocol);
+  const color = COLORS[result.links][protocol];
+  const label = clusterLabel(protocol, result.links);
   const all = pointsOf(
     rounds.map((round) => ({ round, curve: round.curve })),
     medianBefore(rounds, 'all'),

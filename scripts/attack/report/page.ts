@@ -11,7 +11,7 @@ import { verdictBadge, LAB_REPORT_CSS } from './style.ts';
 import {
   GROUP_TITLES,
   groupByAttackGroup,
-  protocolLabel,
+  clusterLabel,
   describeMissingGuarantees,
   noiseWarnings,
   describeRunSetup,
@@ -24,7 +24,7 @@ const LEAD =
 const RULES_LEGEND =
   'Codes such as S1 name rules in docs/specification/rules.md. Section numbers refer to protocol.md beside it.';
 
-/** Shows one report, or two of different protocols side by side. */
+/** Shows one report, or two of different protocols or links side by side. */
 export function htmlReport(reports: readonly LabReport[]): string {
   const subjects = cardDataOf(reports);
   const cards = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
@@ -98,7 +98,7 @@ function summary(subjects: readonly AttackCardData[], reports: readonly LabRepor
 function summaryRows({ attack, outcomes }: AttackCardData, isBeside: boolean) {
   return outcomes.map(({ protocol, result }, at) => [
     at === 0 ? element('a', { href: `#${attack.name}` }, attack.name) : '',
-    isBeside ? protocolLabel(protocol) : attack.by,
+    isBeside ? clusterLabel(protocol, result.links) : attack.by,
     ...RESULT_COLUMNS.map(({ of }) => of(result)),
     verdictBadge(result),
   ]);

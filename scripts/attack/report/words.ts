@@ -1,7 +1,7 @@
 /** Formats the numbers and sentences that the terminal and HTML reports share. */
 import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
-import type { AttackGroup } from '../attack.ts';
+import type { AttackGroup, LinkKind } from '../attack.ts';
 import { ATTACK_TOLERANCES } from '../lab/targets.ts';
 import {
   ATTACK_VERDICTS,
@@ -15,8 +15,9 @@ const NONE = '–';
 
 const LABELS: Readonly<Record<ProtocolName, string>> = { tangaroa: 'Tangaroa', raft: 'plain Raft' };
 
-export function protocolLabel(protocol: ProtocolName): string {
-  return LABELS[protocol];
+/** Names a cluster in a place where results of several kinds may stand side by side. */
+export function clusterLabel(protocol: ProtocolName, links: LinkKind): string {
+  return links === 'encrypted' ? `${LABELS[protocol]}, encrypted` : LABELS[protocol];
 }
 
 /** A rounded number, or a dash if it is unknown. */
@@ -62,7 +63,16 @@ export function formatEvidenceHolders({ evidence }: AttackResult): string {
 /** The attacked cluster, and the number of rounds. */
 export function describeRunSetup({ options, results }: LabReport): string {
   const { protocol, nodes } = options;
-  return `${protocolLabel(protocol)}, ${nodes} nodes; ${paceText(results)}`;
+  return `${LABELS[protocol]}, ${nodes} nodes, ${linksText(options.links, results)}; ${paceText(results)}`;
+}
+
+/** An attack that needs encrypted links has them in a plain run, too. */
+function linksText(asked: LinkKind, results: readonly AttackResult[]): string {
+  const others = results.filter(({ links }) => links !== asked).map(({ attack }) => attack.name);
+  if (others.length === 0) return `${asked} links`;
+  return others.length === results.length
+    ? 'encrypted links'
+    : `${asked} links (encrypted for ${others.join(', ')})`;
 }
 
 function formatSpan(numbers: readonly number[]): string {
