@@ -14,8 +14,8 @@ export interface AttackPair {
   readonly harm: RegExp;
   /** Words from the title of each guarantee that this harm violates. Only these may cite the attack in the fault model. */
   readonly guarantees: readonly string[];
-  /** Whether the README names the attack. `npm run check` runs these pairs. */
-  readonly isQuick?: true;
+  /** Whether `npm run check` plays the pair, as it does for the attacks that the README names. */
+  readonly isQuick?: boolean;
 }
 
 function named(name: string): Mutant {
@@ -303,4 +303,24 @@ const STRANGERS: readonly AttackPair[] = [
   },
 ];
 
-export const ATTACK_PAIRS: readonly AttackPair[] = [...DATA, ...CLIENTS, ...PROGRESS, ...STRANGERS];
+const PLAIN_PAIRS: readonly AttackPair[] = [...DATA, ...CLIENTS, ...PROGRESS, ...STRANGERS];
+
+function overTls(attack: string): AttackPair {
+  const pair = PLAIN_PAIRS.find((one) => one.attack === attack);
+  if (pair === undefined) throw new MutantError(`no pair has the attack ${attack}`);
+  return { ...pair, flags: [...(pair.flags ?? []), '--encrypted'], isQuick: false };
+}
+
+/** One pair for each way in which the attacker gets a link: as a stranger, with a client's key, and as a member. */
+const ENCRYPTED_PAIRS: readonly AttackPair[] = [
+  { ...overTls('other-member'), isQuick: true },
+  overTls('trespass'),
+  overTls('commit-early'),
+];
+
+export const ATTACK_PAIRS: readonly AttackPair[] = [...PLAIN_PAIRS, ...ENCRYPTED_PAIRS];
+
+/** The pair's arguments of the lab. */
+export function argumentsOf({ attack, flags = [] }: AttackPair): string {
+  return [attack, ...flags].join(' ');
+}

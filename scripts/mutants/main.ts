@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { ATTACK_PAIRS, type AttackPair } from './by-attacks.ts';
+import { argumentsOf, ATTACK_PAIRS, type AttackPair } from './by-attacks.ts';
 import { MUTANTS } from './catalogue.ts';
 import { runAttackPairs, type PairRound } from './run-attacks.ts';
 import { runMutants, type MutantRun } from './runner.ts';
@@ -26,7 +26,7 @@ const USAGE = `npm run mutants -- [options]
 npm run mutants -- --attacks [options]
   Plays attacks of the lab against real processes. Each must break its mutant, and the real build must hold.
   --only A,B       only these attacks
-  --quick          only the attacks that the README names
+  --quick          only the pairs that \`npm run check\` plays: the attacks that the README names, and some over TLS
   --mutants-only   skip the real build, which \`npm run attack\` plays, too
   --trace          the lab's report of each round
   --list           list all pairs, with the purpose of each defence
@@ -145,22 +145,24 @@ function chosenPairs(values: Values): readonly AttackPair[] {
 }
 
 function pairRow(attack: string, build: string, rest: string): string {
-  return `${attack.padEnd(23)}${build.padEnd(31)}${rest}\n`;
+  return `${attack.padEnd(28)}${build.padEnd(31)}${rest}\n`;
 }
 
 function formatRound({ pair, isMutant, verdict, isExpected, reasons }: PairRound): string {
   const expected = isMutant ? `broken by ${String(pair.harm)}` : 'held';
   const text = isExpected ? verdict : `UNEXPECTED ${verdict}, instead of ${expected}`;
   const lines = reasons.map((reason) => `    ${reason}\n`).join('');
-  return pairRow(pair.attack, isMutant ? pair.mutant.name : 'the real build', text) + lines;
+  return pairRow(argumentsOf(pair), isMutant ? pair.mutant.name : 'the real build', text) + lines;
 }
 
 async function playPairs(values: Values): Promise<void> {
   const pairs = chosenPairs(values);
   if (values.list === true) {
     process.stdout.write(RULES_LEGEND);
-    for (const { attack, mutant } of pairs)
-      process.stdout.write(pairRow(attack, mutant.name, `${mutant.rule.padEnd(11)}${mutant.why}`));
+    for (const pair of pairs) {
+      const { name, rule, why } = pair.mutant;
+      process.stdout.write(pairRow(argumentsOf(pair), name, `${rule.padEnd(11)}${why}`));
+    }
     return;
   }
   const stop = new AbortController();

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { NOT_JUDGED, readLabReport, verdictLabel, type AttackResult } from '../attack/result.ts';
 import { buildMutant, buildUnchanged, labProgramOf } from './build.ts';
-import type { AttackPair } from './by-attacks.ts';
+import { argumentsOf, type AttackPair } from './by-attacks.ts';
 import { mutate } from './mutant.ts';
 import type { MutantRunOptions } from './runner.ts';
 
@@ -87,7 +87,7 @@ export async function runAttackPairs(
       rmSync(build, { recursive: true, force: true });
       buildMutant(root, changed, build);
       await play(pair, true);
-      const command = [pair.attack, ...(pair.flags ?? [])].join(' ');
+      const command = argumentsOf(pair);
       if (!skipsRealBuild && !played.has(command)) await play(pair, false);
       played.add(command);
     }

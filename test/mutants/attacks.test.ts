@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { attackNamed } from '../../scripts/attack/catalogue.ts';
 import type { AttackVerdict } from '../../scripts/attack/result.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
+import { argumentsOf, ATTACK_PAIRS } from '../../scripts/mutants/by-attacks.ts';
 import { judgePairRound, withMutantCommand } from '../../scripts/mutants/run-attacks.ts';
 import { makeAttackResult } from '../attack/reports.ts';
 import { LEADER_ATTACK } from '../attack/rounds.ts';
@@ -14,11 +14,12 @@ test('every pair has an attack of the lab', () => {
   for (const { attack } of ATTACK_PAIRS) expect(attackNamed(attack).name).toBe(attack);
 });
 
-test('the quick pairs are the attacks that the README links, each in its file', () => {
+test('the quick pairs are the attacks that the README links, each in its file, and some over TLS', () => {
   const read = (file: string): string => readFileSync(join(REPO_ROOT, file), 'utf8');
   const links = [...read('README.md').matchAll(/^\[`([a-z-]+)`\]: (scripts\/attack\/.+)$/gmu)];
-  const quick = ATTACK_PAIRS.filter(({ isQuick }) => isQuick).map(({ attack }) => attack);
-  expect(links.map(([, name]) => name!).sort()).toEqual(quick.sort());
+  const quick = ATTACK_PAIRS.filter(({ isQuick }) => isQuick).map(argumentsOf);
+  const overTls = ['other-member --encrypted'];
+  expect([...links.map(([, name]) => name!), ...overTls].sort()).toEqual(quick.sort());
   for (const [, name, file] of links) expect(read(file!)).toContain(`name: '${name}'`);
 });
 
