@@ -119,6 +119,7 @@ export function webSocketTransport(
 ): Transport {
   checkArguments('webSocketTransport', arguments);
   const scheme = options.scheme ?? 'ws';
+  const dials = new PendingDials();
   return function transport(address, events): Connection {
     checkArguments('transport', arguments);
     const opened = open(WebSocket, `${scheme}://${address}/`);
@@ -128,8 +129,9 @@ export function webSocketTransport(
       return NULL_CONNECTION;
     }
     const socket = opened.value;
-    listen(socket, events);
-    return {
+    dials.add(socket, address);
+    listen(socket, events, () => dials.remove(socket));
+    const connection: Connection = {
       send: (frame) => {
         if (socket.readyState === OPEN) socket.send(frame as Uint8Array<ArrayBuffer>);
       },
@@ -138,16 +140,46 @@ export function webSocketTransport(
       },
       receivedBytes: null,
       isPlain: scheme === 'ws',
-      close: () => socket.close(),
+      close: () => {
+        dials.remove(socket);
+        socket.close();
+      },
     };
+    // This is not enumerable. A custom transport may copy the connection, and the copy would then wait for ever.
+    return Object.defineProperty(connection, 'isWaiting', { get: () => dials.isQueued(socket) });
   };
 }
 
-function listen(socket: WebSocketLike, events: ConnectionEvents): void {
+/**
+ * L6: the sockets that are still connecting. Firefox connects one WebSocket at a time to each IP address, whatever the
+ * port. If the timeout of a queued dial ran meanwhile, it would expire together with that of a hung dial before it.
+ */
+class PendingDials {
+  /** The host of each socket, from the oldest to the newest. */
+  readonly #hosts = new Map<WebSocketLike, string>();
+
+  add(socket: WebSocketLike, address: string): void {
+    this.#hosts.set(socket, address.slice(0, address.lastIndexOf(':')));
+  }
+
+  remove(socket: WebSocketLike): void {
+    this.#hosts.delete(socket);
+  }
+
+  /** Whether the socket is connecting, and so is an older one to the same host. */
+  isQueued(socket: WebSocketLike): boolean {
+    const host = this.#hosts.get(socket);
+    const oldest = [...this.#hosts].find(([, each]) => each === host);
+    return oldest !== undefined && oldest[0] !== socket;
+  }
+}
+
+function listen(socket: WebSocketLike, events: ConnectionEvents, onDialEnded: () => void): void {
   let isClosed = false;
   const end = (reason: string): void => {
     if (isClosed) return;
     isClosed = true;
+    onDialEnded();
     events.closed(reason);
   };
   /** Closes the connection without waiting for the node to agree, because a faulty node may never do so. */
@@ -157,7 +189,10 @@ function listen(socket: WebSocketLike, events: ConnectionEvents): void {
     end(reason);
   };
   socket.binaryType = 'arraybuffer';
-  socket.onopen = () => events.opened();
+  socket.onopen = () => {
+    onDialEnded();
+    events.opened();
+  };
   socket.onmessage = ({ data }: { readonly data: unknown }) => {
     if (isClosed) return;
     if (typeTagOf(data) !== 'ArrayBuffer') return refuse('sent a frame that is not binary');
