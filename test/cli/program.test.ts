@@ -206,6 +206,7 @@ describe('init', () => {
     expect(made.err).toContain('made a cluster of 2 nodes in c1');
     expect(made.err).toContain('tangaroa start c1/a    # on h1:7000');
     expect(made.out).toMatch(/^[0-9a-f]{64}\n$/u);
+    expect(made.err).toContain(`\ncluster id ${made.out.slice(0, 8)}`);
     expect(made.code).toBe(0);
     expect(statSync(path.join(cwd, 'c1/clients/app.key')).mode & 0o777).toBe(0o600);
     const again = await run(['init', 'c1'], { cwd });

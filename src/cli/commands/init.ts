@@ -1,5 +1,6 @@
 /** `tangaroa init`. */
 import path from 'node:path';
+import { shortHex } from '../../base/bytes.ts';
 import { keptSpaceLimits } from '../../base/space-limit.ts';
 import { shellQuote } from '../../base/text.ts';
 import type { ServiceName } from '../../wire/service.ts';
@@ -132,6 +133,7 @@ async function init(
   await printResult(cli, fields, `${clusterId}\n`, [
     `made a cluster of ${voters.length} nodes in ${shown}: ${quorum} of them are a quorum`,
     ...faultToleranceWarnings(protocol, voters.length),
+    `cluster id ${shortHex(clusterId)}… (in full on standard output)`,
     `fingerprint ${clusterFingerprint(genesis, [])}`,
     ALL_KEYS_ON_ONE_HOST_WARNING,
     ...clusterStartInstructions(target, cli, document),
