@@ -13,6 +13,12 @@ export const KEY_VALUE_OPCODES = {
   transaction: 6,
 } as const;
 
+/**
+ * The format version of the key-value service that has all of these commands. New clusters start with it. Code that
+ * only inspects a command decodes with it, because each version can read the commands of the earlier ones.
+ */
+export const NEWEST_KEY_VALUE_FORMAT_VERSION = 2;
+
 /** Custom state machines. The etcd service is one, and its own codes follow this byte. */
 export const CUSTOM_MACHINE_OPCODES = { command: 7, query: 8 } as const;
 

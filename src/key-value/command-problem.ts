@@ -2,6 +2,7 @@
 import { pushAll } from '../base/collections.ts';
 import type { Hint } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
+import { NEWEST_KEY_VALUE_FORMAT_VERSION } from '../base/node-codes.ts';
 import type { KeyValueCommand, TransactionCompare, KeyValueOperation } from './command.ts';
 import {
   COUNTER_MAX,
@@ -109,7 +110,7 @@ function sizeOf(item: KeyValueOperation | TransactionCompare): number {
 /** Returns null if a command can be encoded, decoded and sent in a request of its own; otherwise the reason. */
 export function commandProblem(
   command: KeyValueCommand,
-  version: KeyValueFormatVersion = 2,
+  version: KeyValueFormatVersion = NEWEST_KEY_VALUE_FORMAT_VERSION,
 ): CommandProblem | null {
   if (command.type === 'scan') {
     const { start, end, limit } = command;

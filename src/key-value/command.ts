@@ -16,7 +16,7 @@ import {
   type UnionCodecs,
 } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { KEY_VALUE_OPCODES } from '../base/node-codes.ts';
+import { KEY_VALUE_OPCODES, NEWEST_KEY_VALUE_FORMAT_VERSION } from '../base/node-codes.ts';
 import { transactionList, type OrderRelation } from '../base/transaction.ts';
 import {
   rangeBoundCodec,
@@ -162,7 +162,7 @@ export function encodeCommand(one: KeyValueCommand): Uint8Array {
 /** Decodes a command as views of `bytes`; never throws. */
 export function decodeCommand(
   bytes: Uint8Array,
-  version: KeyValueFormatVersion = 2,
+  version: KeyValueFormatVersion = NEWEST_KEY_VALUE_FORMAT_VERSION,
 ): DecodeResult<KeyValueCommand> {
   return decode(bytes, (reader) => command.read(reader, version));
 }

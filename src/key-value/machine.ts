@@ -1,5 +1,5 @@
 /** The key-value service, as a state machine with its own encoding. */
-import { KEY_VALUE_OPCODES } from '../base/node-codes.ts';
+import { KEY_VALUE_OPCODES, NEWEST_KEY_VALUE_FORMAT_VERSION } from '../base/node-codes.ts';
 import { limits } from '../base/limits.ts';
 import { findUnsealedValue } from '../base/sealed-prefixes.ts';
 import { ByteWriter } from '../base/writer.ts';
@@ -145,7 +145,9 @@ class KeyValueMachine implements RawMachine {
 }
 
 /** Creates the key-value state machine. Clusters that earlier releases created must pass format version 1. */
-export function keyValueMachine(version: KeyValueFormatVersion = 2): RawMachine {
+export function keyValueMachine(
+  version: KeyValueFormatVersion = NEWEST_KEY_VALUE_FORMAT_VERSION,
+): RawMachine {
   return new KeyValueMachine(version);
 }
 

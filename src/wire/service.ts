@@ -2,6 +2,7 @@
 import { DecodeError } from '../base/binary.ts';
 import type { Codec } from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
+import { NEWEST_KEY_VALUE_FORMAT_VERSION } from '../base/node-codes.ts';
 
 /**
  * `key-value` executes the commands of Tangaroa's client library. `etcd` offers keys, watches and leases to etcd
@@ -20,7 +21,10 @@ export function isServiceName(text: string): text is ServiceName {
  * cluster never changes its version, because all its nodes must execute the same commands. A release that does not know
  * a version cannot read a genesis that names it.
  */
-export const NEWEST_FORMAT_VERSION = { 'key-value': 2, etcd: 4 } as const;
+export const NEWEST_FORMAT_VERSION: {
+  readonly 'key-value': typeof NEWEST_KEY_VALUE_FORMAT_VERSION;
+  readonly etcd: 4;
+} = { 'key-value': NEWEST_KEY_VALUE_FORMAT_VERSION, etcd: 4 };
 /** The first release that knows each of these versions. */
 export const NEWEST_FORMAT_RELEASE = { 'key-value': '0.3.0', etcd: '0.11.0' } as const;
 

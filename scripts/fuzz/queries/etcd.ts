@@ -16,6 +16,7 @@ import type {
 } from '../../../src/etcd/machine/transaction-layout.ts';
 import { NO_LEASE, type KeySelector, type WriteId } from '../../../src/etcd/machine/write.ts';
 import { encodeCustomMachineCommand } from '../../../src/machine/custom-encoding.ts';
+import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 import { txn } from '../../lib/fixtures/etcd-machine.ts';
 import { U32_MAX, type Draw, type Generators } from './draw.ts';
 import type { FuzzedService } from './service.ts';
@@ -112,7 +113,7 @@ function encodeCommand(command: EtcdCommand): Uint8Array {
 export const ETCD_SERVICE: FuzzedService = {
   name: 'etcd',
   machines: (draw) => {
-    const version = draw.orExtreme<EtcdFormatVersion>(4, [1, 2, 3]);
+    const version = draw.orExtreme<EtcdFormatVersion>(NEWEST_FORMAT_VERSION.etcd, [1, 2, 3]);
     return () => etcdMachine(version);
   },
   query: (draw) => {

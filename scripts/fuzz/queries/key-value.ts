@@ -15,6 +15,7 @@ import {
   type KeyValueFormatVersion,
   type Value,
 } from '../../../src/key-value/value.ts';
+import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 import { timeOf } from '../../lib/fixtures/machine.ts';
 import type { Draw, Generators } from './draw.ts';
 import type { DrawnMessage, FuzzedService } from './service.ts';
@@ -82,7 +83,7 @@ function isShorterPage(result: Uint8Array, whole: Uint8Array): boolean {
 export const KEY_VALUE_SERVICE: FuzzedService = {
   name: 'key-value',
   machines: (draw) => {
-    const version = draw.orExtreme<KeyValueFormatVersion>(2, [1]);
+    const version = draw.orExtreme<KeyValueFormatVersion>(NEWEST_FORMAT_VERSION['key-value'], [1]);
     return () => keyValueMachine(version);
   },
   query: (draw) => command(draw, draw.pick(['get', 'scan'] as const)),

@@ -21,6 +21,7 @@ import {
   encodeCustomMachineCommand,
 } from '../../../src/machine/custom-encoding.ts';
 import type { ReplicatedStateMachine } from '../../../src/machine/machine.ts';
+import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 import { singleKey, put, range, txn } from '../../lib/fixtures/etcd-machine.ts';
 import { ALICE, applyNext, memoryDatabase, open, request } from '../../lib/fixtures/machine.ts';
 import { decodeSteps, encodeSteps, type FuzzStep } from '../steps.ts';
@@ -32,8 +33,7 @@ import {
 } from '../target.ts';
 import { checkReason } from './codec.ts';
 
-/** The newest format version of commands and queries. */
-const EDITION = 4;
+const EDITION = NEWEST_FORMAT_VERSION.etcd;
 /** Indexed by `kind`. A query goes to one node, or is ordered in the log. */
 const KINDS = ['command', 'query', 'ordered query'] as const;
 type Kind = (typeof KINDS)[number];

@@ -9,8 +9,9 @@ import type { EtcdFormatVersion } from '../../../src/etcd/machine/transaction-la
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import type { RecordExpiryLookup } from '../../../src/machine/expiry.ts';
 import type { RawContext, RawMachine } from '../../../src/machine/raw.ts';
+import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 
-export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = 4;
+export const SIM_ETCD_FORMAT_VERSION: EtcdFormatVersion = NEWEST_FORMAT_VERSION.etcd;
 
 export function isCustomMachineCommand([code]: Uint8Array): boolean {
   return code === CUSTOM_MACHINE_OPCODES.command || code === CUSTOM_MACHINE_OPCODES.query;

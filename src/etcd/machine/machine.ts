@@ -185,7 +185,7 @@ function execute(
       storeTransactionPiece(command, context);
       return finishCommand(change, []);
     case 'assemble': {
-      const whole = assembleTransaction(command, context);
+      const whole = assembleTransaction(command, context, format);
       if (!permitsCommand(context.client.role, whole)) throw new Rejected('forbidden');
       const refusal = chargeTransactionBudget(whole, context, format);
       if (refusal === 'busy') throw new ReadBudgetError(REVISION_COUNTERS_KEY);
@@ -347,7 +347,11 @@ function storeTransactionPiece(
   );
 }
 
-function assembleTransaction({ of, pieces }: Of<'assemble'>, context: RawContext): EtcdTransaction {
+function assembleTransaction(
+  { of, pieces }: Of<'assemble'>,
+  context: RawContext,
+  format: EtcdFormatVersion,
+): EtcdTransaction {
   const { state, client } = context;
   const parts: Uint8Array[] = [];
   for (let place = 0; place < pieces; place++) {
@@ -361,9 +365,12 @@ function assembleTransaction({ of, pieces }: Of<'assemble'>, context: RawContext
   const joined = joinBytes(parts);
   internalBudgetOf(context).countDecoding(joined.length);
   // The size comes first, because a rejection keeps the pieces, and so a command of a few bytes can repeat this work.
-  if (joined[0] === ETCD_COMMAND_CODE.transaction && isOversizedTransaction(joined.subarray(1), 2))
+  if (
+    joined[0] === ETCD_COMMAND_CODE.transaction &&
+    isOversizedTransaction(joined.subarray(1), format)
+  )
     throw new Rejected('too-many-operations');
-  const whole = decodeEtcdCommand(joined, 2);
+  const whole = decodeEtcdCommand(joined, format);
   if (!whole.ok || whole.value.type !== 'transaction') throw new Rejected('no-transaction');
   return whole.value;
 }
