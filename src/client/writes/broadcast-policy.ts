@@ -15,6 +15,11 @@ const TOLERANCE = 3;
  * broadcasts, and a leader that delays requests only between these periods can do so for just a fifth of the time.
  */
 const BROADCAST_TIME_FACTOR = 4;
+/**
+ * The latency of requests to the leader alone expires after this many times its length. A client that broadcasts all
+ * requests gets no new sample of it, so one stall would otherwise make it broadcast for as long as the cluster is busy.
+ */
+const UNICAST_EXPIRY_FACTOR = 16;
 /** Larger requests are never broadcast, because the copies would saturate the client's network link. */
 const BROADCAST_BYTES_MAX = 32_768;
 /** C10: each client chooses `f` of the `3f` followers, so a follower answers about one request in three. */
@@ -36,6 +41,7 @@ export class RequestBroadcastPolicy {
   /** The average latencies of requests that were sent to the leader alone, and of requests that were broadcast. */
   #unicastMs: number | null = null;
   #broadcastMs: number | null = null;
+  #unicastExpiresMs = Infinity;
   /** The number of requests in the entry of the last answer. */
   #entryRequests = 1;
 
@@ -55,14 +61,21 @@ export class RequestBroadcastPolicy {
   }
 
   answered(wasBroadcast: boolean, tookMs: number, tally: ReplyTally, nowMs: number): void {
-    if (wasBroadcast) this.#broadcastMs = movingAverage(this.#broadcastMs, tookMs);
-    else this.#unicastMs = movingAverage(this.#unicastMs, tookMs);
+    const { requestTimeoutMs } = this.#deps.parameters();
+    if (wasBroadcast) {
+      this.#broadcastMs = movingAverage(this.#broadcastMs, tookMs);
+      if (nowMs > this.#unicastExpiresMs) this.#unicastMs = null;
+    } else {
+      this.#unicastMs = movingAverage(this.#unicastMs, tookMs);
+      this.#unicastExpiresMs =
+        nowMs + UNICAST_EXPIRY_FACTOR * Math.min(this.#unicastMs, requestTimeoutMs);
+    }
     this.#fastestMs = Math.min(this.#fastestMs, tookMs);
     // The round-trip time of status queries is too high if the nodes were busy, so it is capped by the latency of the
     // fastest write.
     const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#fastestMs);
     if (tookMs > this.#limitMs(roundTripMs)) {
-      const slowMs = Math.min(tookMs, this.#deps.parameters().requestTimeoutMs);
+      const slowMs = Math.min(tookMs, requestTimeoutMs);
       this.#untilMs = Math.max(this.#untilMs, nowMs + BROADCAST_TIME_FACTOR * slowMs);
     }
     if (nowMs < this.#untilMs) this.#entryRequests = requestsInEntry(tally);

@@ -58,3 +58,20 @@ test('C11: if broadcast requests are much quicker, the client broadcasts all req
   policy.answered(true, 7, new Map(), 0);
   expect(policy.shouldBroadcast(100, true, 0)).toBe(true);
 });
+
+test.for([
+  { tookMs: 1_000, expiresMs: 16_000 },
+  { tookMs: 600_000, expiresMs: 16 * DEFAULT_PARAMETERS.requestTimeoutMs },
+])(
+  'C11: a latency of $tookMs ms at the leader alone expires after $expiresMs ms, and is measured again',
+  ({ tookMs, expiresMs }) => {
+    const policy = after(tookMs);
+    const broadcastsAllAfter = (wasBroadcast: boolean, ms: number, nowMs: number): boolean => {
+      policy.answered(wasBroadcast, ms, new Map(), nowMs);
+      return policy.shouldBroadcast(100, true, nowMs);
+    };
+    expect(broadcastsAllAfter(true, 50, expiresMs)).toBe(true);
+    expect(broadcastsAllAfter(true, 50, expiresMs + 50)).toBe(false);
+    expect(broadcastsAllAfter(false, 300, expiresMs + 350)).toBe(true);
+  },
+);
