@@ -97,7 +97,19 @@ export class LeaderTracker {
     this.#lastRoundTripsMs.set(node, tookMs);
     const nextMs = sentMs + Math.min(ROUND_TRIPS_PER_QUERY * usualMs, REPORT_TIMEOUT_MS);
     this.#nextPollMs.set(node, Math.min(nextMs, this.#nextPollMs.get(node) ?? Infinity));
-    this.#minRoundTripsMs.set(node, Math.min(tookMs, this.#minRoundTripsMs.get(node) ?? Infinity));
+    this.#boundRoundTrip(node, tookMs);
+  }
+
+  /**
+   * C5, C11: status queries are rare, so a voter that was busy during one would count as distant. A write needs a quorum,
+   * so its latency bounds the round trips to all voters, although only f+1 of them may reply (C10).
+   */
+  onWrite(tookMs: number): void {
+    for (const id of this.#deps.identity.configuration.voters) this.#boundRoundTrip(id, tookMs);
+  }
+
+  #boundRoundTrip(node: NodeId, ms: number): void {
+    this.#minRoundTripsMs.set(node, Math.min(ms, this.#minRoundTripsMs.get(node) ?? Infinity));
   }
 
   /** C4: called when a node has answered a later message than its status query. It may then be asked again. */

@@ -29,7 +29,7 @@ const WEIGHT = 1 / 4;
 
 export interface BroadcastPolicyDeps {
   readonly parameters: () => ProtocolParameters;
-  /** The time within which a quorum has answered a query; Infinity if it is unknown. */
+  /** The time within which a quorum has answered a query or a write; Infinity if it is unknown. */
   readonly quorumRoundTripMs: () => number;
   readonly random: Random;
 }
@@ -37,7 +37,6 @@ export interface BroadcastPolicyDeps {
 export class RequestBroadcastPolicy {
   readonly #deps: BroadcastPolicyDeps;
   #untilMs = -Infinity;
-  #fastestMs = Infinity;
   /** The average latencies of requests that were sent to the leader alone, and of requests that were broadcast. */
   #unicastMs: number | null = null;
   #broadcastMs: number | null = null;
@@ -70,11 +69,7 @@ export class RequestBroadcastPolicy {
       this.#unicastExpiresMs =
         nowMs + UNICAST_EXPIRY_FACTOR * Math.min(this.#unicastMs, requestTimeoutMs);
     }
-    this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-    // The round-trip time of status queries is too high if the nodes were busy, so it is capped by the latency of the
-    // fastest write.
-    const roundTripMs = Math.min(this.#deps.quorumRoundTripMs(), this.#fastestMs);
-    if (tookMs > this.#limitMs(roundTripMs)) {
+    if (tookMs > this.#limitMs(this.#deps.quorumRoundTripMs())) {
       const slowMs = Math.min(tookMs, requestTimeoutMs);
       this.#untilMs = Math.max(this.#untilMs, nowMs + BROADCAST_TIME_FACTOR * slowMs);
     }

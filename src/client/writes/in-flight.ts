@@ -173,8 +173,8 @@ export class InFlightRequests {
     this.#remove(request);
     this.#answeredMs = this.#deps.clock.monotonicMs();
     const tookMs = this.#answeredMs - request.firstSentMs;
-    // C5: status queries are rare, so a voter that was busy during one would count as distant.
     for (const voter of request.tally.keys()) this.#leader.onRoundTrip(voter, tookMs);
+    this.#leader.onWrite(tookMs);
     this.#leader.onAnswer(request.sentTo, term);
     this.#broadcasts.answered(request.isShown, tookMs, request.tally, this.#answeredMs);
     if (!request.isRepeated) this.#roundTrip.addSample(tookMs, request.sentTo?.id ?? null);
