@@ -3,7 +3,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { clientError } from '../../../src/client/error-messages.ts';
 import type { ClusterClient } from '../../../src/etcd/api/ports.ts';
 import { RequireLeaderGuard } from '../../../src/etcd/api/net/leader-guard.ts';
-import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
+import { CommandProposer, PATIENT_TIMEOUT_MS } from '../../../src/etcd/api/state/proposer.ts';
 import { CommitIndexReader } from '../../../src/etcd/api/state/commit-index.ts';
 import { REAL_SERVER_CLOCK } from '../../../src/etcd/api/state/clock.ts';
 import { MemoryNode } from '../../../scripts/lib/fixtures/etcd-memory-node.ts';
@@ -100,6 +100,53 @@ test('a command that may have been executed is not sent again', async () => {
   await expect(cluster.execute(GRANT)).rejects.toMatchObject({ outcome: 'unknown' });
   expect(tries).toBe(1);
 });
+
+test.for([
+  { what: 'no other write fails', putMs: null, outcome: 'unknown', endsMs: Infinity },
+  { what: 'a write is refused', putMs: 20_000, outcome: 'not-applied', endsMs: Infinity },
+  { what: 'a write was abandoned before', putMs: -8_000, outcome: 'unknown', endsMs: Infinity },
+  { what: 'a write is abandoned soon', putMs: -6_000, outcome: 'unknown', endsMs: 7_000 },
+  { what: 'a write is abandoned later', putMs: 20_000, outcome: 'unknown', endsMs: 27_000 },
+] as const)(
+  'W6, W25: if $what, the end of a lease waits for $endsMs ms, and a lock for its minute',
+  async ({ putMs, outcome, endsMs }) => {
+    const { cluster } = await withClient(() => ({
+      propose: (_, { timeoutMs, signal } = {}) =>
+        new Promise((_resolve, reject) => {
+          setTimeout(
+            () =>
+              reject(
+                clientError('timeout', 'no answer', {
+                  outcome: timeoutMs === 7_000 ? outcome : 'not-applied',
+                }),
+              ),
+            timeoutMs,
+          );
+          signal?.addEventListener('abort', () => reject(clientError('aborted', 'given up')));
+        }),
+    }));
+    vi.useFakeTimers();
+    try {
+      const zeroMs = performance.now() + 10_000;
+      const ended = { put: Infinity, end: Infinity, lock: Infinity };
+      const begin = (name: keyof typeof ended, atMs: number, timeoutMs?: number): void =>
+        void setTimeout(() => {
+          cluster
+            .execute(GRANT, undefined, timeoutMs)
+            .catch(() => (ended[name] = performance.now() - zeroMs));
+        }, 10_000 + atMs);
+      if (putMs !== null) begin('put', putMs);
+      begin('end', 0, PATIENT_TIMEOUT_MS);
+      begin('lock', 0, 60_000);
+      await vi.advanceTimersByTimeAsync(3_600_000);
+      // A timer without a delay takes a millisecond.
+      expect(ended.end).toBeOneOf([endsMs, endsMs + 1]);
+      expect(ended.lock).toBe(60_000);
+    } finally {
+      vi.useRealTimers();
+    }
+  },
+);
 
 test('W10: a write is answered before the local node has applied it, and a read waits for that', async () => {
   const { cluster, state, node } = await withClient((real) => ({

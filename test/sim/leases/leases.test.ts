@@ -3,13 +3,16 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { utf8 } from '../../../src/base/bytes.ts';
+import { fromUtf8, utf8 } from '../../../src/base/bytes.ts';
 import { DEFAULT_PARAMETERS } from '../../../src/consensus/model/configuration.ts';
 import { toProtoInt64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { encodeEtcdCommand, type LeaseGrantCommand } from '../../../src/etcd/machine/command.ts';
 import type { ConfigurationChanger } from '../../../scripts/sim/simulator/changes/next-change.ts';
 import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
+import { SimNodeEtcdServer } from '../../../scripts/sim/simulator/etcd/servers.ts';
 import { GATEWAY, LeaseCluster, NODES } from './lease-cluster.ts';
+
+const LOST_MS = 1e8;
 
 /** Waits for the end of lease 1, which has `ttl` seconds left. Returns how late it ended. */
 async function lateMsOf(cluster: LeaseCluster, ttl: number): Promise<number> {
@@ -177,3 +180,44 @@ test.for(['n1', GATEWAY])('W6: %s ends 20,000 leases soon after their TTL', asyn
   expect(alive()).toBe(0);
   expect(await cluster.finish(cluster.revisionAt(server))).toBe(1);
 });
+
+test.for([1_000, 30_000])(
+  'W6: a gateway that is cut off while it ends leases does not repeat a put %i ms after its timeout',
+  async (laterMs) => {
+    const cluster = await new LeaseCluster(20).open([GATEWAY]);
+    const { timed } = cluster;
+    const key = utf8('a/key');
+    const leases = Array.from({ length: 100 }, (_, at) => at + 1);
+    await cluster.finish(Promise.all(leases.map((lease) => cluster.grant(GATEWAY, lease, 2))));
+    await cluster.run(3_000);
+    let [isCut, pending, failure] = [false, 0, ''];
+    const putUntilCut = (): void => {
+      if (isCut) return;
+      pending++;
+      void cluster
+        .at(GATEWAY)
+        .call('KV.put', { key, value: utf8('old') })
+        .catch((error: Error) => (failure = error.message))
+        .finally(() => pending--);
+      timed.world.scheduler.after(5, putUntilCut);
+    };
+    putUntilCut();
+    // The first request that is larger than a few puts also has a round of ends. It is the first to be lost.
+    const { id } = timed.world.genesis.configuration.clients.find(({ name }) => name === GATEWAY)!;
+    timed.delay = ({ from, to, bytes }) => {
+      isCut ||= from === id && bytes > 800;
+      return isCut && (from === id || to === id) ? LOST_MS : 10;
+    };
+    await cluster.run(30_000, () => isCut && pending === 0);
+    expect(failure).toContain('timed out');
+
+    const other = new SimNodeEtcdServer(NODES[1]!, timed.world, null).endpoint!;
+    await cluster.finish(other.call('KV.put', { key, value: utf8('new') }));
+    await cluster.run(laterMs);
+    timed.delay = () => 10;
+    await cluster.run(45_000);
+    const { kvs } = await cluster.finish(other.call('KV.range', { key }));
+    expect(fromUtf8(kvs[0]!.value)).toBe('new');
+    expect(leases.filter((lease) => cluster.has(lease))).toEqual([]);
+  },
+);

@@ -13,7 +13,7 @@ import { mayUseLease } from '../../machine/permission.ts';
 import { NO_LEASE_KEYS, type EtcdLease, type EtcdAnswerOfType } from '../../machine/query.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
 import { asEtcdError, etcdError, etcdErrorMessage, isEtcdError } from '../errors.ts';
-import type { CommandProposer } from '../state/proposer.ts';
+import { PATIENT_TIMEOUT_MS, type CommandProposer } from '../state/proposer.ts';
 import type { EtcdStateReader } from '../state/state-reader.ts';
 import type { ReadFreshness } from '../state/view.ts';
 import { sleepOnClock, type ServerClock } from '../state/clock.ts';
@@ -31,8 +31,6 @@ import {
 const POLL_PAUSE_MS = 1_000;
 /** The leader's server ends expired leases. Other servers step in this much later. */
 const STEP_IN_MS = 2_000;
-/** C6: after a command has timed out, this server's reads need the log, too. So its commands outlast any stall. */
-const COMMAND_TIMEOUT_MS = 7 * 86_400_000;
 /**
  * W23: the server ends leases in rounds, so that a write waits for one round at most. The first round is small, because
  * a lease may have many keys. Each further one is sized to delete about `ROUND_KEYS` keys.
@@ -169,7 +167,7 @@ export class LeaseExpirer {
     return this.#deps.cluster.execute(
       { type: 'end', lease, renewed },
       undefined,
-      COMMAND_TIMEOUT_MS,
+      PATIENT_TIMEOUT_MS,
     );
   }
 

@@ -27,6 +27,11 @@ import type { EtcdStateReader } from './state-reader.ts';
 import { buildGuardedTransaction } from './sealed-compares.ts';
 import { sleepOnClock, REAL_SERVER_CLOCK, CALL_TIMEOUT_MS, type ServerClock } from './clock.ts';
 
+/**
+ * C6: after a command has timed out, this server's reads need the log, too. So a command with this timeout outlasts any
+ * stall, unless another write is abandoned meanwhile.
+ */
+export const PATIENT_TIMEOUT_MS: number = 7 * 86_400_000;
 /** The base delay before retrying a command that the cluster did not execute. */
 const RETRY_MS = 20;
 const TRIES_MAX = 10;
@@ -66,6 +71,8 @@ export class CommandProposer {
   readonly #pieces = new LargeTransactionSender();
   /** When the cluster answered the last commands that scan, oldest first. */
   readonly #scannedMs: number[] = [];
+  /** For each outstanding command with `PATIENT_TIMEOUT_MS`, the function that gives it the timeout of a call. */
+  readonly #patient = new Set<() => void>();
 
   constructor(
     client: Pick<ClusterClient, 'propose' | 'known' | 'windowBytes'>,
@@ -151,7 +158,9 @@ export class CommandProposer {
     const weigh = (): number => (weight = Math.max(weight, isScan ? this.#scanBytes : 0));
     const turn = isQueued ? this.#writes.enter(waiter, { weigh, hasBegun, untilMs }) : null;
     if (turn !== null) await turn;
-    const propose = (one: Uint8Array): Answer => this.#propose(one, untilMs, waiter);
+    const isPatient = timeoutMs === PATIENT_TIMEOUT_MS;
+    const propose = (one: Uint8Array): Answer =>
+      isPatient ? this.#proposePatiently(one, untilMs) : this.#propose(one, untilMs, waiter);
     try {
       if (waiter?.isOver === true) throw CALL_CANCELLED;
       // Q4: a plaintext value must not leave this process, because nodes would store its log entry even though they
@@ -172,6 +181,7 @@ export class CommandProposer {
       return done.value;
     } catch (error) {
       if (wasNotApplied(error)) countWrites(caller, -1);
+      else if (error instanceof TangaroaError && !isPatient) this.#onAbandoned();
       if (isScan && wasNotApplied(error) && error.code === 'rejected') this.#countScan();
       throw error;
     } finally {
@@ -179,17 +189,45 @@ export class CommandProposer {
     }
   }
 
+  /**
+   * W6: once a write is abandoned, reads need the log anyway (C6). A command that waited on would hold up later writes. If
+   * it shares a request with the abandoned write, the client would also keep sending that write.
+   */
+  #onAbandoned(): void {
+    for (const shortenTimeout of this.#patient) shortenTimeout();
+    this.#patient.clear();
+  }
+
+  async #proposePatiently(command: Uint8Array, untilMs: number): Answer {
+    const giveUp = new AbortController();
+    // With less time than a call, no command would be answered while slow disks let other writes time out.
+    const earliestMs = this.#time.now() + CALL_TIMEOUT_MS;
+    let stopTimer = (): void => undefined;
+    const shortenTimeout = (): void => {
+      const leftMs = Math.max(0, earliestMs - this.#time.now());
+      stopTimer = this.#time.after(leftMs, () => giveUp.abort());
+    };
+    this.#patient.add(shortenTimeout);
+    try {
+      return await this.#propose(command, untilMs, undefined, giveUp.signal);
+    } finally {
+      this.#patient.delete(shortenTimeout);
+      stopTimer();
+    }
+  }
+
   async #propose(
     command: Uint8Array,
     untilMs: number,
     caller: WaitingEtcdCaller | undefined,
+    signal?: AbortSignal,
   ): Answer {
     for (let tries = 1; ; tries++) {
       // The caller may have left before a repeat, or before a piece of a large transaction.
       if (caller?.isOver === true) throw CALL_CANCELLED;
       try {
         const timeoutMs = Math.max(1, Math.ceil(untilMs - this.#time.now()));
-        return await this.#client.propose(command, { timeoutMs });
+        return await this.#client.propose(command, { timeoutMs, ...(signal && { signal }) });
       } catch (error) {
         if (!exceededBudget(error) || tries === TRIES_MAX || this.#time.now() > untilMs)
           throw error;
