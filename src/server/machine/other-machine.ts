@@ -2,7 +2,7 @@
 import { formatList, quoteValue } from '../../base/text.ts';
 import { memberOf, type Configuration } from '../../consensus/model/configuration.ts';
 import type { NodeId, PublicKey } from '../../consensus/model/ids.ts';
-import { isBlockingSet } from '../../consensus/model/quorum.ts';
+import { quorumSize } from '../../consensus/model/quorum.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import type { MachineNameExchange } from '../../network/announcements.ts';
 import type { ReplicaHost } from '../../replica/host.ts';
@@ -34,7 +34,8 @@ export function compareMachineNames(own: string, deps: MachineComparisonDeps): M
       const peer = announced.get(id);
       return peer?.name === name && knownEpochs.isLatestKey(id, peer.key);
     });
-    if (name === own || !isBlockingSet(voters, new Set(naming))) return;
+    // While the remaining voters are a quorum, these may be the wrong ones. Of three voters, f+1 would be a single one.
+    if (name === own || voters.length - naming.length >= quorumSize(voters.length)) return;
     host.abort(async () => {
       await data.reassign(name);
       const reason = `belongs to a cluster whose voters run the state machine ${quoteValue(name)}, not ${quoteValue(own)}, according to ${formatList(naming)}`;

@@ -41,9 +41,17 @@ function start(count: number, self = 's0', ownKey = self) {
   };
 }
 
-test.each([1, 4, 7])('A10: f+1 of %i voters stop a node, and get its data', async (count) => {
+test.each([
+  [1, 1],
+  [1, 2],
+  [2, 3],
+  [2, 4],
+  [2, 5],
+  [3, 6],
+  [3, 7],
+])('A10: %i of %i voters stop a node, and get its data', async (needed, count) => {
   const node = start(count);
-  for (const id of node.voters.slice(0, faultsTolerated(count) + 1)) {
+  for (const id of node.voters.slice(0, needed)) {
     expect(node.isStopped()).toBe(false);
     node.hear(id, 'other-1');
   }
