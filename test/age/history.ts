@@ -164,7 +164,12 @@ export class History {
   /** D1: what a voter has promised after the last entry. */
   get promises(): readonly StoreRecord[] {
     const { epoch, term } = this.last.header;
-    const accepted = { epoch, term, position: positionOf(this.last), silentUpTo: 0 as LogIndex };
+    const accepted = {
+      epoch,
+      term,
+      position: positionOf(this.last),
+      highestAbandonedIndex: 0 as LogIndex,
+    };
     return [
       { type: 'term', record: this.#term! },
       { type: 'accepted', record: accepted },

@@ -150,7 +150,7 @@ export function acceptedRecord(entry: Entry): {
     epoch: 0 as Epoch,
     term: 1 as Term,
     position: positionOf(entry),
-    silentUpTo: 0 as LogIndex,
+    highestAbandonedIndex: 0 as LogIndex,
   };
   return { type: 'accepted', record };
 }

@@ -240,7 +240,7 @@ test('D1: the records of an entry and of an accepted position', () => {
     epoch: epoch(1),
     term: term(3),
     position: positionAt(9, 'a9'),
-    silentUpTo: 0 as LogIndex,
+    highestAbandonedIndex: 0 as LogIndex,
   };
   expect(toHex(encodeAcceptedRecord(record, context.digest))).toMatchInlineSnapshot(
     `"0103000000000000000100000000000000030000000000000009a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a90000000000000000f6b88ec01b68d6b6"`,

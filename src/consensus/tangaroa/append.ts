@@ -187,6 +187,10 @@ function reportPrepared(s: TangaroaState, { index, hash }: Position): VotersAwai
   return waiting;
 }
 
+/**
+ * N2: returns the position if a Response may name it, and otherwise none. Up to `highestAbandonedIndex`, this voter may
+ * already have signed other hashes in this term. Two hashes for one index would convict it, although it is honest.
+ */
 function nameable(s: TangaroaState, position: Position): Position {
-  return position.index > s.acceptance.silentUpTo ? position : NO_POSITION;
+  return position.index > s.acceptance.highestAbandonedIndex ? position : NO_POSITION;
 }

@@ -31,10 +31,15 @@ export class ResponseHistory {
     this.linkedAtMs = withholdsPromises ? new Map() : null;
     if (term === null) return;
     this.named.set(term.term, 0 as LogIndex);
-    // V3: includes `silentUpTo`, because after a switch of chains it is the only record of the indexes named on the old
-    // chain.
+    // V3: includes `highestAbandonedIndex`, because after a switch of chains it is the only record of the indexes
+    // named on the old chain.
     if (accepted !== null)
-      raiseNamedIndex(this.named, accepted.term, accepted.position.index, accepted.silentUpTo);
+      raiseNamedIndex(
+        this.named,
+        accepted.term,
+        accepted.position.index,
+        accepted.highestAbandonedIndex,
+      );
     if (prepared !== null)
       raiseNamedIndex(
         this.named,

@@ -72,15 +72,18 @@ export function createTangaroaState(
 
 function restoreAcceptance(
   s: TangaroaState,
-  { position, silentUpTo }: AcceptedPositionRecord,
+  { position, highestAbandonedIndex }: AcceptedPositionRecord,
 ): void {
   s.leader.proven = true;
-  s.acceptance.silentUpTo = silentUpTo;
+  s.acceptance.highestAbandonedIndex = highestAbandonedIndex;
   if (s.chain.isCommitted(position) === false && !s.chain.follow(position)) {
     // The stored accepted position conflicts with the committed chain, so a certificate must have moved this node to
     // another chain. To avoid contradicting itself, the node names no index up to that position again in this term
     // (V3).
-    s.acceptance.silentUpTo = Math.max(silentUpTo, position.index) as LogIndex;
+    s.acceptance.highestAbandonedIndex = Math.max(
+      highestAbandonedIndex,
+      position.index,
+    ) as LogIndex;
     s.acceptance.certifiedOnly = true;
     return;
   }

@@ -282,7 +282,7 @@ function assertNameable(s: TangaroaState, position: Position, writes: PositionWr
     'N3: a Response names only positions that are durable',
   );
   assert(
-    position.index > s.acceptance.silentUpTo,
+    position.index > s.acceptance.highestAbandonedIndex,
     'V3: a voter that has switched chains names no index twice',
   );
 }

@@ -68,7 +68,11 @@ test('V3: the range in which a voter must stay silent survives a restart, even i
   // The node named A at 7, changed to B at 3 because of a certificate, and then accepted C at 4 without sending a
   // Response. Its disk has all of this.
   const { disk, applied } = p.self;
-  disk.accepted = { ...disk.accepted!, position: positionOf(c), silentUpTo: 7 as LogIndex };
+  disk.accepted = {
+    ...disk.accepted!,
+    position: positionOf(c),
+    highestAbandonedIndex: 7 as LogIndex,
+  };
   disk.entries.clear();
   for (const entry of [a[0]!, b, c, ...d]) disk.entries.set(entry.hash, entry);
   // The state machine is already at D, index 4, because the change to D was not written in time.

@@ -69,7 +69,7 @@ test('B6: an honest voter remembers what it named on another chain, and ignores 
     ({ term, accepted: { index }, prepared: { index: 0 } }) as ResponseStatement;
   // The voter is in term 9, and has changed its chain there (N2's exception).
   const term = { epoch: 0, term: 9 };
-  const accepted = { ...term, position: { index: 5 }, silentUpTo: 8 };
+  const accepted = { ...term, position: { index: 5 }, highestAbandonedIndex: 8 };
   const memory = new ResponseHistory(
     { term, accepted, prepared: null } as unknown as RecoveredState,
     false,

@@ -28,7 +28,7 @@ function voter(change: object = {}) {
     term,
     isVoter: true,
     durable: 1,
-    acceptance: { accepted: writes(6), prepared: writes(5), silentUpTo: 0 },
+    acceptance: { accepted: writes(6), prepared: writes(5), highestAbandonedIndex: 0 },
     lock: { rank: rank(2, 4) },
     best: { rank: rank(3, 6) },
     history: null,
@@ -46,7 +46,7 @@ test('a voter signs what the rules allow', () => {
   expect(sign).toHaveBeenCalledTimes(3);
 });
 
-const SWITCHED = { acceptance: { ...voter().s.acceptance, silentUpTo: 5 } };
+const SWITCHED = { acceptance: { ...voter().s.acceptance, highestAbandonedIndex: 5 } };
 
 test.each<[string, object, (s: TangaroaState) => unknown]>([
   ['G1: a Response of a learner', { isVoter: false }, (s) => signResponse(s, at(6), at(5))],

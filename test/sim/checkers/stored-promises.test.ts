@@ -15,9 +15,12 @@ import {
 const NODE = 'n1' as NodeId;
 const ENTRIES = chain(3);
 
-const accepted = (index: number, silentUpTo = 0): StoreRecord => ({
+const accepted = (index: number, highestAbandonedIndex = 0): StoreRecord => ({
   type: 'accepted',
-  record: { ...acceptedRecord(ENTRIES[index - 1]!).record, silentUpTo: silentUpTo as LogIndex },
+  record: {
+    ...acceptedRecord(ENTRIES[index - 1]!).record,
+    highestAbandonedIndex: highestAbandonedIndex as LogIndex,
+  },
 });
 const prepared = (index: number): StoreRecord => ({
   type: 'prepared',

@@ -62,9 +62,9 @@ function rankOf(stored: StoreRecord): Rank | null {
     case 'term':
       return [stored.record.epoch, stored.record.term, ...flat(stored.record.lock.rank)];
     case 'accepted': {
-      // N2: a switch of chains may lower the position, if `silentUpTo` keeps its index.
-      const { epoch, term, position, silentUpTo } = stored.record;
-      return [epoch, term, Math.max(position.index, silentUpTo), silentUpTo];
+      // N2: a switch of chains may lower the position, if `highestAbandonedIndex` keeps its index.
+      const { epoch, term, position, highestAbandonedIndex } = stored.record;
+      return [epoch, term, Math.max(position.index, highestAbandonedIndex), highestAbandonedIndex];
     }
     case 'prepared':
       return flat(certificateRankOf(stored.certificate));

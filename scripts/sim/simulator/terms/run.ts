@@ -235,7 +235,7 @@ function stateOf({ core }: SimNode): TangaroaState | null {
 function describeLog(s: TangaroaState | null, pending: Position): readonly string[] {
   if (s === null) return [];
   const { chain, best, acceptance } = s;
-  const switched = acceptance.silentUpTo > 0 ? ['switched'] : [];
+  const switched = acceptance.highestAbandonedIndex > 0 ? ['switched'] : [];
   if (chain.committed.index >= pending.index) return [...switched, `committed in epoch ${s.epoch}`];
   const reached = (stage: string, position: Position): readonly string[] => {
     if (position.index < pending.index) return [];
