@@ -29,7 +29,8 @@ import {
 import type { PemOptions } from './tls/credentials.ts';
 import { spiffePrefixOf } from './tls/owner.ts';
 import { pemBlocks } from './tls/pem.ts';
-import { TlsRecordLimiter } from './tls/record-limiter.ts';
+import { TlsDialBudget } from './tls/input/dial-budget.ts';
+import { TlsFloodError } from './tls/input/guard.ts';
 import { parseAddress } from './address.ts';
 import { FrameBudget, parseInTurns } from './frame-budget.ts';
 import { ReceiveTurns } from './receive-turns.ts';
@@ -93,7 +94,7 @@ function withPlainFallback(overTls: Transport): Transport {
 export function nodeClientDeps(tls?: ClientTls): ClientDeps {
   checkArguments('nodeClientDeps', arguments);
   return {
-    transport: tls ? createNodeTransport(undefined, tls) : nodeTransport,
+    transport: createNodeTransport(undefined, tls),
     clock: nodeClock,
     randomBytes: secureRandomBytes,
     digest: nativeDigest,
@@ -117,9 +118,11 @@ export const nodeTransport: Transport = createNodeTransport();
 
 /**
  * Like `nodeTransport`, but dials from the local address `localAddress`. By default the system chooses that address.
+ * L2: the clients that share a transport also share its pauses after costly TLS input.
  */
 export function createNodeTransport(localAddress?: string, tls?: ClientTls): Transport {
   const credentials = tls && credentialsOf(tls);
+  const budgets = new Map<string, TlsDialBudget>();
   return function transport(address, events, node = '', isEncrypted = false) {
     checkArguments('transport', arguments);
     const host = parseAddress(address)?.host ?? null;
@@ -127,7 +130,9 @@ export function createNodeTransport(localAddress?: string, tls?: ClientTls): Tra
     const certified = credentials ? { node: owner, credentials } : null;
     const over = isEncrypted ? encryptedDialOptions(credentials, owner) : certified;
     const progress: DialProgress = { step: 'resolving', isGuess: false };
-    const ws = dialWebSocket(address, { localAddress }, over, (step, isGuess) =>
+    const budget = budgets.get(address) ?? new TlsDialBudget();
+    budgets.set(address, budget);
+    const ws = dialWebSocket(address, { localAddress, budget }, over, (step, isGuess) =>
       Object.assign(progress, { step, isGuess }),
     );
     return dial(ws, events, progress);
@@ -189,7 +194,9 @@ function dial(ws: WebSocket | null, events: ConnectionEvents, progress: DialProg
   ws.on('upgrade', (response) => {
     ({ socket } = response);
     parseInTurns(ws, socket, { budget: () => budget });
-    if (socket instanceof TLSSocket) new TlsRecordLimiter().add(socket);
+    socket.on('error', (error) => {
+      if (error instanceof TlsFloodError) fault ||= error.message;
+    });
   });
   ws.on('open', () => events.opened());
   const turns = new ReceiveTurns(ws);

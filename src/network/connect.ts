@@ -5,6 +5,7 @@ import { allowPendingHandshake } from '../platform/internals.ts';
 import type { Address } from './address.ts';
 import { resolveHost } from './lookup.ts';
 import { startTls, type TlsDialOptions } from './tls/channel.ts';
+import { DIALS_PAUSED, TlsDialBudget } from './tls/input/dial-budget.ts';
 
 /**
  * A reachable server accepts a connection within this time. After that, a new attempt is more likely to succeed than
@@ -25,16 +26,31 @@ export interface ConnectOptions {
   readonly signal: AbortSignal;
   /** Called when the host is resolved. The dial continues once the returned promise is fulfilled. */
   readonly resolved?: (addresses: readonly string[]) => Promise<void>;
+  /** L2: a caller that dials a node repeatedly must pass the same budget each time. */
+  readonly budget?: TlsDialBudget | undefined;
+}
+
+export interface DialedSocket {
+  readonly socket: Socket;
+  /** L2: must be called when the head of the HTTP response has arrived. Until then, TLS accepts only little input. */
+  readonly expectData: () => void;
 }
 
 /** Resolves the host, and connects to it. With TLS, the returned socket has only begun its handshake. */
-export async function connectTo({ host, port }: Address, options: ConnectOptions): Promise<Socket> {
-  const { tls, localAddress, signal, resolved } = options;
+export async function connectTo(
+  { host, port }: Address,
+  options: ConnectOptions,
+): Promise<DialedSocket> {
+  const { tls, localAddress, signal, resolved, budget = new TlsDialBudget() } = options;
   const addresses = await resolveHost(host, signal);
   await resolved?.(addresses);
+  if (tls !== null && budget.isPaused) throw new Error(DIALS_PAUSED);
   const open = (address: string): Socket => connect({ host: address, port, localAddress });
   const socket = await connectToFirst(interleaveFamilies(addresses), open, signal);
-  return tls === null ? socket : allowPendingHandshake(startTls(tls, socket, host));
+  if (tls === null) return { socket, expectData: () => undefined };
+  const secure = startTls(tls, socket, host);
+  const guard = budget.guard(socket, secure);
+  return { socket: allowPendingHandshake(secure), expectData: () => guard.expectData() };
 }
 
 /** RFC 8305, 4: alternates between the families, and keeps the system's order within each. */

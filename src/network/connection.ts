@@ -22,6 +22,7 @@ import { sourceAddressOf } from './address.ts';
 import { joinShortReads } from './chunks.ts';
 import { parseInTurns, type FrameBudget } from './frame-budget.ts';
 import { SendQueue } from './send-queue.ts';
+import { TlsFloodError } from './tls/input/guard.ts';
 import { rawDataToBytes, WEB_SOCKET_OPTIONS } from './web-socket.ts';
 
 /** Pings are answered only while at most this many bytes are queued, so that pongs cannot fill the memory. */
@@ -153,6 +154,9 @@ export class Connection {
       this.handlers.pong?.(data);
     });
     ws.on('error', (error) => (this.#closeReason ??= errorText(error)));
+    socket.on('error', (error) => {
+      if (error instanceof TlsFloodError) this.#closeReason ??= error.message;
+    });
     this.ended = new Promise((resolve) => {
       ws.once('close', (code, reason) => {
         clearTimeout(this.#pause);

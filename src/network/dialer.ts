@@ -16,6 +16,7 @@ import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames, type HandshakeFactory } from './handshakes.ts';
 import { channelBindingOf, describeTlsError } from './tls/channel.ts';
 import { peerDialOptions, type NodeTlsSettings } from './tls/demultiplexer.ts';
+import { TlsDialBudget } from './tls/input/dial-budget.ts';
 import { dialWebSocket } from './web-socket.ts';
 
 export interface DialerOptions {
@@ -51,6 +52,7 @@ export class Dialer {
   /** Ends a handshake that takes too long, or starts the next attempt. */
   #timer: NodeJS.Timeout | undefined;
   #failures = 0;
+  readonly #budget: TlsDialBudget;
   /** Why this attempt failed. Only the first reason is kept. */
   #failure: string | null = null;
   /**
@@ -63,6 +65,7 @@ export class Dialer {
   constructor(options: DialerOptions, deps: DialerDeps) {
     this.#options = options;
     this.#deps = deps;
+    this.#budget = new TlsDialBudget(deps.nowMs);
   }
 
   /** Starts to dial. Further calls have no effect. */
@@ -82,9 +85,14 @@ export class Dialer {
     const address = formatAddress(target);
     const node = { kind: 'node', name: this.#options.peer, host: target.host } as const;
     const overTls = peerDialOptions(node, this.#deps.tls(), this.#deps.isEncrypted());
-    const ws = dialWebSocket(address, { autoPong: false }, overTls, (step) => {
-      if (step === 'handshaking') this.#limitHandshake();
-    });
+    const ws = dialWebSocket(
+      address,
+      { autoPong: false, budget: this.#budget },
+      overTls,
+      (step) => {
+        if (step === 'handshaking') this.#limitHandshake();
+      },
+    );
     if (ws === null) return this.#ended(`cannot connect to ${address}`);
     this.#ws = ws;
     ws.on('upgrade', ({ socket }) => ws.once('open', () => this.#startHandshake(ws, socket)));

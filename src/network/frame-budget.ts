@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import { limits } from '../base/limits.ts';
 import { setImmediate } from '../platform/clock.ts';
-import { dropWaitingReads, interceptData } from '../platform/internals.ts';
+import { dropWaitingReads, interceptData, parsesSocketData } from '../platform/internals.ts';
 
 /** The frames that some connections may have together in one turn. */
 export class FrameBudget {
@@ -32,7 +32,7 @@ export interface FrameTurnHandlers {
  * starve another.
  */
 export function parseInTurns(
-  ws: Pick<WebSocket, 'isPaused'>,
+  ws: Pick<WebSocket, 'isPaused' | 'on' | 'terminate'>,
   socket: Socket,
   { budget, onTurn }: FrameTurnHandlers,
 ): void {
@@ -46,6 +46,11 @@ export function parseInTurns(
     onTurn?.();
     if (!ws.isPaused) socket.resume();
   };
+  // The scanner fails closed: if `ws` finds a frame that it has missed, the budget no longer holds.
+  const onParsed = (): void => {
+    if (--frames.unparsed < 0 && parsesSocketData(ws)) ws.terminate();
+  };
+  for (const event of ['message', 'ping', 'pong']) ws.on(event, onParsed);
   // `ws` would parse all that waits when the socket fails. The protocol repeats what is lost (M3, C4).
   socket.prependListener('close', () => dropWaitingReads(socket));
   interceptData(socket, (chunk) => {
@@ -61,6 +66,8 @@ export function parseInTurns(
 
 /** Finds where frames begin (RFC 6455, 5.2), including control frames and fragments. `ws` validates them. */
 class FrameScanner {
+  /** The messages and control frames whose last frame has begun, and which `ws` has not yet delivered. */
+  unparsed = 0;
   #headerRead = 0;
   #lengthBytes = 0;
   #length = 0;
@@ -81,7 +88,8 @@ class FrameScanner {
 
   #readHeader(byte: number): void {
     const position = this.#headerRead++;
-    if (position === 0) return;
+    // The first bit is FIN.
+    if (position === 0) return void (this.unparsed += byte >> 7);
     if (position === 1) {
       const length = byte & 0x7f;
       this.#maskBytes = byte > 0x7f ? 4 : 0;

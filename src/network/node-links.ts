@@ -35,6 +35,7 @@ import { PeerClockMonitor } from './peer-clocks.ts';
 import { PeerTraffic } from './peer-traffic.ts';
 import { PeerTable, describeReplacedKey, type PeerLinkState, type PeerTableDeps } from './peers.ts';
 import type { NodeTlsSettings } from './tls/demultiplexer.ts';
+import { findCertificateChainLimit } from './tls/node-tls.ts';
 import { TlsError } from './tls/credentials.ts';
 import { findClaimedCertOwner } from './tls/owner.ts';
 import { LinkServer, type LinkServerDeps } from './server.ts';
@@ -89,6 +90,7 @@ export class NodeLinks implements Links {
   #handlers: LinkHandlers | null = null;
   #timers: readonly (() => void)[] = [];
   #sweptMs = 0;
+  #hasLoggedChainLimit = false;
   /** The admin port that this node announces to its peers; null for none. */
   adminPort: number | null = null;
   /** Null if the node announces no state machine. */
@@ -172,6 +174,17 @@ export class NodeLinks implements Links {
         connection.close(CLOSE_CODES.leaving, 'reconnecting, because links are now encrypted');
   }
 
+  /** L2: a new epoch or a late certificate can make a running node ask for certificates. */
+  #logChainLimit(): void {
+    const limit = findCertificateChainLimit(
+      this.#tls,
+      this.#options.epochs.configuration.encrypted,
+    );
+    if (limit !== null && !this.#hasLoggedChainLimit)
+      this.#deps.log('warn', 'runtime-fault', `${limit.text}: ${limit.advice}`);
+    this.#hasLoggedChainLimit = limit !== null;
+  }
+
   get #connections(): readonly Connection[] {
     const peerConnections = [...this.#peers.all.values()].flatMap(
       ({ connection }) => connection ?? [],
@@ -206,6 +219,7 @@ export class NodeLinks implements Links {
       clock.every(SWEEP_MS, () => this.#sweep()),
       clock.every(TLS_RELOAD_MS, () => void this.#reloadCertificates()),
     ];
+    this.#logChainLimit();
     this.#peers.start();
   }
 
@@ -436,6 +450,7 @@ export class NodeLinks implements Links {
     this.#server.sweep();
     // A handshake may have proven an epoch that requires encryption.
     this.#closePlain();
+    this.#logChainLimit();
     // After the process has stalled, unread data would make live links look silent. So skip the checks until the next
     // sweep.
     if (isLate) return;

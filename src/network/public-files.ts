@@ -1,6 +1,5 @@
 /** G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. */
 import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
 import { utf8 } from '../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
 import { failure, success, type Result } from '../base/result.ts';
@@ -14,7 +13,7 @@ import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import { directRequest } from '../platform/internals.ts';
 import type { Address } from './address.ts';
 import { appendChunk } from './chunks.ts';
-import { connectTo } from './connect.ts';
+import { connectTo, type DialedSocket } from './connect.ts';
 import { isHostGuessed, resolveHost, resolveHostWithoutGuess } from './lookup.ts';
 import { encryptedDialOptions } from './tls/channel.ts';
 import { describeDialError } from './web-socket.ts';
@@ -90,8 +89,8 @@ async function download(
   fingerprint: string,
   signal: AbortSignal,
 ): Promise<Result<PublicClusterFiles>> {
-  const socket = await connectTo(address, { tls: encryptedDialOptions(), signal });
-  const secure = await request(socket, address, fingerprint, signal).catch((error: Error) => error);
+  const dialed = await connectTo(address, { tls: encryptedDialOptions(), signal });
+  const secure = await request(dialed, address, fingerprint, signal).catch((error: Error) => error);
   if (!(secure instanceof Error)) return readFiles(secure, fingerprint);
   signal.throwIfAborted();
   const fail = (reason: string): never => {
@@ -112,7 +111,7 @@ async function download(
 }
 
 function request(
-  socket: Socket,
+  { socket, expectData }: DialedSocket,
   address: Address,
   fingerprint: string,
   signal: AbortSignal,
@@ -125,6 +124,7 @@ function request(
       resolve(response);
     };
     directRequest(options)
+      .on('response', expectData)
       .on('response', resolve)
       .on('upgrade', onUpgrade)
       .on('error', reject)

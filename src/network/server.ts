@@ -36,8 +36,9 @@ import {
   type TlsDemultiplexerDeps,
   type NodeTlsSettings,
 } from './tls/demultiplexer.ts';
+import { TlsInputGuard } from './tls/input/guard.ts';
+import { TlsRecordLimiter } from './tls/input/record-limiter.ts';
 import { createTlsServerWithoutCerts } from './tls/key-auth-server.ts';
-import { TlsRecordLimiter } from './tls/record-limiter.ts';
 import {
   ENCRYPTION_SUPPORT_HEADER,
   LOG_TIMESTAMP_HEADER,
@@ -78,6 +79,8 @@ interface PendingConnection {
   readonly sinceMs: number;
   /** The TCP socket at first, and the TLS socket once a TLS handshake is complete. */
   socket: Socket;
+  /** Null until TLS has begun. */
+  guard: TlsInputGuard | null;
   /** Refunds the admission charge once the other end has authenticated. */
   readonly authenticated: () => void;
   /** Null until the other end has asked for a WebSocket. */
@@ -100,6 +103,11 @@ const NEEDS_CERTIFICATE = createRejectFrame(
   'certificate',
   'this node accepts only links with certificates',
 );
+
+/** RFC 9112, 6.1. Some proxies add a length of 0. */
+function hasBody({ headers }: IncomingMessage): boolean {
+  return 'transfer-encoding' in headers || Number(headers['content-length'] ?? 0) !== 0;
+}
 
 export class LinkServer {
   readonly #deps: LinkServerDeps;
@@ -142,7 +150,7 @@ export class LinkServer {
   get #currentDemultiplexer(): TlsDemultiplexer | null {
     const { tls, ownerOf } = this.#deps;
     const options = tls();
-    const secured = (socket: Socket): void => this.#onTlsEstablished(socket);
+    const secured = (socket: TLSSocket): void => this.#onTlsEstablished(socket);
     return (this.#demultiplexer ??= options && new TlsDemultiplexer(options, { ownerOf, secured }));
   }
 
@@ -203,6 +211,7 @@ export class LinkServer {
     const pending: PendingConnection = {
       sinceMs,
       socket,
+      guard: null,
       authenticated,
       connection: null,
       hello: null,
@@ -219,14 +228,16 @@ export class LinkServer {
           socket.allowHalfOpen = true;
           socket.unshift(first);
           this.#readHead(socket);
-        } else peekTlsRecord(socket, first, (record) => this.#beginTls(socket, record));
+        } else peekTlsRecord(socket, first, (record) => this.#beginTls(pending, record));
       })
       .resume();
   }
 
-  #beginTls(socket: Socket, record: Buffer): void {
+  #beginTls(pending: PendingConnection, record: Buffer): void {
+    const { socket } = pending;
+    pending.guard = new TlsInputGuard(socket);
     if (this.#currentDemultiplexer !== null)
-      return this.#currentDemultiplexer.accept(socket, record);
+      return this.#currentDemultiplexer.accept(socket, record, this.#deps.isEncrypted());
     if (!record.includes(ALPN_WITHOUT_CERTIFICATES)) return void socket.destroy();
     this.#listedKeyServer ??= createTlsServerWithoutCerts((secure) =>
       this.#onTlsEstablished(secure),
@@ -234,7 +245,7 @@ export class LinkServer {
     this.#listedKeyServer.emit('connection', socket);
   }
 
-  #onTlsEstablished(secure: Socket): void {
+  #onTlsEstablished(secure: TLSSocket): void {
     const { localAddress, remoteAddress, remotePort } = secure;
     // A socket that was reset has no address, and would match any other such socket.
     if (remoteAddress === undefined) return void secure.destroy();
@@ -249,6 +260,7 @@ export class LinkServer {
     this.#pending.set(secure, pending);
     pending.socket = secure;
     secure.on('error', () => secure.destroy());
+    pending.guard?.watch(secure);
     this.#tlsRecords.add(secure);
     this.#readHead(secure);
   }
@@ -291,7 +303,10 @@ export class LinkServer {
 
   #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const pending = this.#pending.get(request.socket);
-    if (pending === undefined) return void socket.destroy();
+    // L2: no honest upgrade has a body. Node 26 would hide it from `ws` in a wrapper of the socket, but not from the frame
+    // scanner, which would then miss frames.
+    if (pending?.socket !== socket || hasBody(request)) return void socket.destroy();
+    pending.guard?.expectData();
     pending.knowsEncryption = ENCRYPTION_SUPPORT_HEADER in request.headers;
     this.#upgrader.handleUpgrade(request, socket, head, (ws) => this.#startHandshake(ws, pending));
   }
@@ -352,10 +367,13 @@ export class LinkServer {
    * otherwise null.
    */
   #checkTransport(pending: PendingConnection): RejectFrame | null {
-    const { socket, knowsEncryption } = pending;
+    const { socket, knowsEncryption, hello } = pending;
     if (this.#deps.isEncrypted()) {
       if (!(socket instanceof TLSSocket)) return knowsEncryption ? ENCRYPTED : UPGRADE;
       if (this.#mayBeRelayed(pending)) return ENCRYPTED;
+      // A peer that dials with its certificate has missed the change, and this node may not have asked for it (L2).
+      if (knowsEncryption && hello?.role === 'peer' && !isTlsWithoutCertificates(socket))
+        return ENCRYPTED;
       // A sender without the encryption header runs an earlier release, which cannot read the epoch proofs, so it must
       // upgrade. Browsers also omit the header, but they have no channel binding and are let through.
       return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;

@@ -7,7 +7,7 @@ import { limits } from '../base/limits.ts';
 import { isError, errorText, describeNetworkError } from '../base/text.ts';
 import { nextTick } from '../platform/clock.ts';
 import { withDirectRequests } from '../platform/internals.ts';
-import { connectTo } from './connect.ts';
+import { connectTo, type ConnectOptions } from './connect.ts';
 import { isHostGuessed, resolveHostWithoutGuess } from './lookup.ts';
 import { describeTlsError, type TlsDialOptions } from './tls/channel.ts';
 
@@ -65,7 +65,7 @@ export type DialStep = 'resolving' | 'connecting' | 'handshaking';
  */
 export function dialWebSocket(
   address: string,
-  options: ClientOptions = {},
+  { budget, ...options }: ClientOptions & Pick<ConnectOptions, 'budget'> = {},
   tls: TlsDialOptions | null = null,
   onStep: (step: DialStep, isGuess: boolean) => void = () => undefined,
 ): WebSocket | null {
@@ -97,11 +97,12 @@ export function dialWebSocket(
   ): void => {
     own = null;
     const resolved = (addresses: readonly string[]): Promise<void> => onResolved(host, addresses);
-    void connectTo({ host, port }, { tls, localAddress, signal, resolved }).then(
-      (socket) => {
+    void connectTo({ host, port }, { tls, localAddress, signal, resolved, budget }).then(
+      ({ socket, expectData }) => {
         if (signal.aborted) return void socket.destroy();
         onStep('handshaking', isGuess);
         own = socket.once('close', release);
+        ws.once('open', expectData);
         created(null, socket);
       },
       (error: Error) => {

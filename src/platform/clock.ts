@@ -31,6 +31,38 @@ export const systemClock: Clock = {
   },
 };
 
+/** One timer for many callbacks. It runs only while it has any, and keeps no process alive. */
+export class SharedInterval {
+  readonly #intervalMs: number;
+  readonly #callbacks = new Set<() => void>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(intervalMs: number) {
+    this.#intervalMs = intervalMs;
+  }
+
+  /** Returns a function that removes the callback. */
+  add(callback: () => void): () => void {
+    if (this.#callbacks.size === 0)
+      this.#timer = setInterval(() => this.#runCallbacks(), this.#intervalMs).unref();
+    this.#callbacks.add(callback);
+    return () => {
+      this.#callbacks.delete(callback);
+      if (this.#callbacks.size === 0) clearInterval(this.#timer);
+    };
+  }
+
+  #runCallbacks(): void {
+    for (const callback of this.#callbacks) callback();
+  }
+}
+
+/** The CPU time of all threads of this process; 0 in a runtime that does not report it. */
+export function cpuMs(): number {
+  const { user, system } = process.cpuUsage?.() ?? { user: 0, system: 0 };
+  return (user + system) / 1_000;
+}
+
 export function measureThreadTimes(): ThreadTimes {
   // Bun lacks `eventLoopUtilization`.
   const { active, idle } = performance.eventLoopUtilization?.() ?? { active: 0, idle: 0 };

@@ -1,7 +1,7 @@
 /** All uses of undocumented parts of Node.js and `ws`. After an update of either, run `test/platform/internals.test.ts`. */
 import http, { type ClientRequest, type RequestOptions } from 'node:http';
 import type { Socket } from 'node:net';
-import type { SecureContext, Server as TlsServer } from 'node:tls';
+import type { SecureContext, Server as TlsServer, TLSSocket } from 'node:tls';
 
 interface StreamHandle {
   readonly bytesWritten: number;
@@ -49,6 +49,22 @@ export function interceptReads(socket: Socket, sink: ReadSink): ReadSink {
   return push;
 }
 
+/**
+ * Calls back for each key update, which derives a secret, and for each session ticket. The handshake derives five
+ * secrets, too. The callback gets none of them.
+ */
+export function onTlsMessage(socket: Socket, callback: () => void): void {
+  for (const event of ['keylog', 'session']) socket.on(event, () => callback());
+}
+
+/** Node.js reports no ticket if the session, which includes the server's certificate, exceeds 10 KiB. */
+export const REPORTED_CERTIFICATE_BYTES_MAX = 8_192;
+
+export function reportsTickets(socket: TLSSocket): boolean {
+  const certificate = socket.getPeerCertificate() as { readonly raw?: Buffer } | null;
+  return (certificate?.raw?.length ?? 0) <= REPORTED_CERTIFICATE_BYTES_MAX;
+}
+
 /** Lets `filter` decide what all listeners of the socket's data get, `ws` among them. Null passes nothing on. */
 export function interceptData(socket: Socket, filter: (chunk: Buffer) => Buffer | null): void {
   const emit = socket.emit.bind(socket);
@@ -81,6 +97,11 @@ interface WebSocketParser {
 /** Bun replaces `ws`, and has no such parser. */
 function parserOf(ws: object): WebSocketParser | null {
   return (ws as { readonly _receiver?: WebSocketParser | null })._receiver ?? null;
+}
+
+/** Whether the WebSocket parses the data of its socket, which `interceptData` can then see. */
+export function parsesSocketData(ws: object): boolean {
+  return parserOf(ws) !== null;
 }
 
 /** The reads of an incomplete frame, which the caller may join in place. */

@@ -19,7 +19,6 @@ import { findFreePorts } from '../../src/network/free-ports.ts';
 import { checkNodeSuspended, type NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
 import { checkOpenFiles } from '../../src/cli/doctor/system.ts';
-import { findRuntimeTlsFault } from '../../src/network/tls/node-tls.ts';
 import { ZERO_HASH, type Epoch, type NodeId } from '../../src/consensus/model/ids.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
@@ -82,13 +81,14 @@ const ANY_DISK = { disk: expect.any(String) as string };
 test.each([[[]], [['--tls']]])('a healthy node passes all checks (%j)', async (flags) => {
   await init('c', ...flags);
   await start('c/node2', 'c/node3');
-  const fault = findRuntimeTlsFault();
   const { code, found } = await doctor('c/node1');
   expect(found).toEqual({
     ...ANY_DISK,
     files: 'ok',
     'open files': expect.any(String) as string,
-    ...(flags.length > 0 && fault !== null && { runtime: `warning: ${fault.text}` }),
+    ...(flags.length > 0 && {
+      runtime: expect.stringContaining('asks for certificates') as string,
+    }),
     signatures: 'ok',
     certificate: 'ok',
     address: 'ok',
@@ -331,24 +331,31 @@ test.each([
   expect(checkOpenFiles().verdict).toBe(verdict);
 });
 
-test.each([
-  ['20.20.2', '3.0.19', 'can block this node'],
-  ['20.20.2', '3.6.5', 'none'],
-  ['26.8.2', '3.5.7', 'none'],
-  ['26.10.0', '3.6.5', 'none'],
-])('the fault of Node.js %s with OpenSSL %s: %s', (node, openssl, text) => {
-  expect(findRuntimeTlsFault({ node, openssl })?.text ?? 'none').toContain(text);
-});
-
-test('doctor and the log warn of a faulty Node.js, but only with certificates', async () => {
-  vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, openssl: '3.0.1' });
-  for (const mode of ['tls', 'encrypted']) {
-    await init(mode, `--${mode}`);
-    const { found } = await doctor(`${mode}/node1`);
-    const codes: string[] = [];
-    const directory = path.join(cwd, mode, 'node1');
-    await (await startNode({ directory }, { log: (_, code) => void codes.push(code) })).stop();
-    expect('runtime' in found).toBe(mode === 'tls');
-    expect(codes.includes('runtime-fault')).toBe(mode === 'tls');
-  }
-});
+test.for([
+  ['plain', false, false, null],
+  ['encrypted', false, false, null],
+  ['encrypted', false, true, null],
+  ['encrypted', true, false, null],
+  ['encrypted', true, true, /or start this node without --client-certificates\./u],
+  ['tls', true, false, /or run change set --encrypted yes\./u],
+  ['tls', true, true, /--encrypted yes and start this node without --client-certificates\./u],
+] as const)(
+  'L2: doctor and the log warn only if a node asks for certificates: %s, has one: %s, requires them: %s',
+  async ([mode, hasCertificate, wantsCertificates, advice]) => {
+    await init('c', ...(mode === 'plain' ? [] : [`--${mode}`]));
+    if (mode === 'encrypted' && hasCertificate)
+      await run(['cert', 'create', '--cluster', 'c'], { cwd });
+    const { code, found } = await doctor(
+      'c/node1',
+      ...(wantsCertificates ? ['--client-certificates'] : []),
+    );
+    const logged: string[] = [];
+    const log = (_: string, event: string, text: string): void => {
+      if (event === 'runtime-fault') logged.push(text);
+    };
+    const options = { directory: path.join(cwd, 'c/node1'), tls: { wantsCertificates } };
+    await (await startNode(options, { log })).stop();
+    expect([code, 'runtime' in found]).toEqual([0, advice !== null]);
+    expect(logged).toEqual(advice === null ? [] : [expect.stringMatching(advice)]);
+  },
+);

@@ -40,7 +40,10 @@ test('L1: a running gateway, and a node and a client that are offline, follow th
   await using gateway = await RealGateway.start(cluster, 'acme');
   await gateway.put('acme/a', '1');
   await cluster.end('SIGTERM', 'node4');
-  expect(await out('change set --encrypted yes')).toContain('all links are encrypted');
+  const changed = await run('change set --encrypted yes');
+  expect(changed.out).toContain('all links are encrypted');
+  // This cluster has no certificates that programs could lose.
+  expect(changed.err).not.toContain('403');
   await gateway.put('acme/a', '2');
   await cluster.start('node4');
   // This client knows only the genesis.

@@ -1,19 +1,23 @@
 /** L2: `ws` parses few frames in a turn, however many connections send them. */
-import type { Socket } from 'node:net';
+import { EventEmitter } from 'node:events';
+import type { AddressInfo, Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { createNodeTransport } from '../../src/network/client-transport.ts';
 import { Connection, type ConnectionHandlers } from '../../src/network/connection.ts';
 import { FrameBudget, parseInTurns } from '../../src/network/frame-budget.ts';
-import { TlsRecordLimiter } from '../../src/network/tls/record-limiter.ts';
-import { skipReads } from '../../src/platform/internals.ts';
-import { until } from '../support/wait.ts';
+import { probeNode } from '../../src/network/probe.ts';
+import { TlsRecordLimiter } from '../../src/network/tls/input/record-limiter.ts';
+import { interceptData, skipReads } from '../../src/platform/internals.ts';
+import { once, until } from '../support/wait.ts';
 import { LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 import { TestCertificates } from './certificates.ts';
-import { NetworkFixture } from './harness.ts';
+import { initiator, NetworkFixture, sendRawText } from './harness.ts';
 import { frameOf, openSocketPair, openWebSocketPair } from './socket-pair.ts';
 
 const { turnFrames, turnFramesPerConnection } = limits;
@@ -41,7 +45,8 @@ test('L2: each frame counts once, and all bytes pass in order, wherever reads en
     const starts = encoded.map((frame) => (end += frame.length) - frame.length);
     const socket = new PassThrough();
     let asked = 0;
-    parseInTurns({ isPaused: false }, socket as unknown as Socket, { budget: () => void asked++ });
+    const ws = Object.assign(new EventEmitter(), { isPaused: false }) as WebSocket;
+    parseInTurns(ws, socket as unknown as Socket, { budget: () => void asked++ });
     const passed: Buffer[] = [];
     let [at, most] = [0, 0];
     socket.on('data', (chunk: Buffer) => {
@@ -122,6 +127,70 @@ test.for(['ends it', 'is reset'])('L2: waiting frames are not parsed if a node %
   expect(link.parsed).toBe(0);
 });
 
+test('L2: a connection ends if ws finds a frame that the scanner has missed', async () => {
+  const { ws, accepted, dialed } = await openWebSocketPair();
+  // Takes a part of the input away between the scanner and ws, as the body of a request would.
+  const endlessFrame = Buffer.of(0x82, 0x7f, 0, 0, 1, 0, 0, 0, 0, 0);
+  interceptData(accepted, (chunk) => chunk.subarray(endlessFrame.length));
+  parseInTurns(ws, accepted, { budget: () => undefined });
+  dialed.write(Buffer.concat([endlessFrame, pongs(2)]));
+  expect((await once(ws, 'close'))[0]).toBe(1006);
+});
+
+test('L2: fragments and control frames between them end no connection', async () => {
+  const frame = vi.fn<() => void>();
+  const link = await accept({ frame });
+  const message = [frameOf(Buffer.of(1), false), pongs(3), Buffer.of(0x80, 0x80, 0, 0, 0, 0)];
+  link.dialed.write(Buffer.concat(Array.from({ length: 50 }, () => message).flat()));
+  await until(() => frame.mock.calls.length === 50);
+  expect([link.parsed, link.accepted.destroyed]).toEqual([150, false]);
+});
+
+test.for([
+  ['content-length: 10', false],
+  ['transfer-encoding: chunked', false],
+  ['content-length: 0', true],
+] as const)('L2: an upgrade with %s is accepted: %s', async ([header, isAccepted]) => {
+  await using stage = new NetworkFixture();
+  const node = await stage.node('beta');
+  const key = `sec-websocket-key: ${'A'.repeat(22)}==\r\nsec-websocket-version: 13`;
+  const head = `GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n${key}\r\n${header}\r\n\r\n`;
+  const answer = await new Promise<Buffer | void>((resolve) => {
+    void sendRawText(node, head, resolve).then(resolve);
+  });
+  expect(String(answer).startsWith('HTTP/1.1 101')).toBe(isAccepted);
+});
+
+test('L2: a probe parses pings in turns', async () => {
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  onTestFinished(() => server.close());
+  server.on('connection', (ws, { socket }) =>
+    ws.once('message', () => socket.write(Buffer.alloc(2_000, Buffer.of(0x89, 0)))),
+  );
+  await once(server, 'listening');
+  const pong = vi.spyOn(WebSocket.prototype, 'pong');
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const node = { id: 'beta' as NodeId, links: { address } };
+  const canceled = new AbortController();
+  const probe = probeNode(
+    node.id,
+    address,
+    { initiate: () => initiator(node) },
+    null,
+    canceled.signal,
+  );
+  let most = 0;
+  for (let turn = 0; turn < 1_000_000 && pong.mock.calls.length < 1_000; turn++) {
+    const before = pong.mock.calls.length;
+    await nextTurn();
+    most = Math.max(most, pong.mock.calls.length - before);
+  }
+  canceled.abort();
+  await probe;
+  expect(pong).toHaveBeenCalledTimes(1_000);
+  expect(most).toBeLessThanOrEqual(2 * turnFramesPerConnection);
+});
+
 test('L2: a turn decrypts a bounded number of short TLS records, and all arrive', async () => {
   const [links, records] = [12, 1_000];
   const pairs = await Promise.all(Array.from({ length: links }, () => openSocketPair(true)));
@@ -172,6 +241,6 @@ test('L2: both ends of a client’s link bound its TLS records', async () => {
   const dial = createNodeTransport(undefined, { ca: certificates.root.certificate });
   const connection = dial(`127.0.0.1:${port}`, events, 'beta');
   await until(() => events.opened.mock.calls.length > 0);
-  expect(add.mock.calls.map(([socket]) => socket.localPort === port)).toEqual([true, false]);
+  expect(add.mock.calls.map(([socket]) => socket.localPort === port)).toEqual([false, true]);
   connection.close();
 });

@@ -1,14 +1,17 @@
 /** Each test fails if Node.js or `ws` changes the undocumented part that it uses. */
 import { execFile } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
 import http from 'node:http';
 import { text } from 'node:stream/consumers';
 import { connect, createSecureContext, createServer } from 'node:tls';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { certificateChain } from '../../scripts/attack/attacker/tls-floods.ts';
 import { createRootCa } from '../../src/network/certificates/authority.ts';
 import * as internals from '../../src/platform/internals.ts';
 import { listenOnLoopback } from '../network/harness.ts';
 import { frameOf, openSocketPair, openWebSocketPair } from '../network/socket-pair.ts';
+import { dialRawAcceptor, acceptRawDialer } from '../network/tls-input/raw-pairs.ts';
 import { once, until } from '../support/wait.ts';
 
 const get = (headers = ''): string => `GET / HTTP/1.1\r\nhost: x\r\n${headers}\r\n`;
@@ -97,6 +100,11 @@ test.each([
 test("Bun's WebSockets have no parser", () => {
   const ws = { _receiver: null };
   expect([internals.unparsedChunksOf(ws), internals.unparsedBytesOf(ws)]).toEqual([[], 0]);
+  expect(internals.parsesSocketData(ws)).toBe(false);
+});
+
+test('parsesSocketData recognises ws', async () => {
+  expect(internals.parsesSocketData((await openWebSocketPair()).ws)).toBe(true);
 });
 
 test('setSecureContext sets the certificate of a listening server', async () => {
@@ -202,3 +210,56 @@ test("allowPendingHandshake lets a request begin although the server's handshake
   accepted.write('204 No Content\r\n\r\n');
   expect((await once(request, 'response'))[0]).toMatchObject({ statusCode: 204 });
 });
+
+test.for([
+  ['an acceptor', 'keyUpdates', acceptRawDialer],
+  ['a dialer', 'keyUpdates', dialRawAcceptor],
+  ['a dialer', 'tickets', dialRawAcceptor],
+] as const)('onTlsMessage reports to %s each of its %s', async ([, kind, open]) => {
+  const { secure, raw } = await open();
+  const report = vi.fn<() => void>();
+  internals.onTlsMessage(secure, report);
+  raw.tcp.write(Buffer.concat([raw.records[kind](5), raw.records.data(Buffer.of(1))]));
+  await once(secure, 'data');
+  expect(report.mock.calls).toEqual([[], [], [], [], []]);
+});
+
+test('reportsTickets is true only if Node.js reports them', async () => {
+  const plainBytes = new X509Certificate(certificateChain(1, 1_000).cert).raw.length - 1_000;
+  const results: unknown[] = [];
+  for (const bytes of [0, 1, 4_096]) {
+    const filler = internals.REPORTED_CERTIFICATE_BYTES_MAX - plainBytes + bytes;
+    const { secure, raw } = await dialRawAcceptor(certificateChain(1, filler));
+    const report = vi.fn<() => void>();
+    internals.onTlsMessage(secure, report);
+    raw.tcp.write(Buffer.concat([raw.records.tickets(1), raw.records.data(Buffer.of(1))]));
+    await once(secure, 'data');
+    results.push([internals.reportsTickets(secure), report.mock.calls.length]);
+  }
+  expect(results).toEqual([
+    [true, 1],
+    [false, 1],
+    [false, 0],
+  ]);
+});
+
+test.for([acceptRawDialer, dialRawAcceptor])(
+  'a socket beneath TLS counts its bytes, also after its close, and each record is one read: %#',
+  async (open) => {
+    const { tcp, secure, raw } = await open();
+    const reads: unknown[] = [];
+    const push = internals.interceptReads(secure, (chunk): boolean => {
+      reads.push(chunk?.length);
+      return push(chunk);
+    });
+    const before = tcp.bytesRead;
+    const input = Buffer.concat([
+      raw.records.dataAmongEmptyRecords(Buffer.of(1, 2)),
+      raw.records.data(Buffer.alloc(40_000)),
+    ]);
+    raw.tcp.end(input);
+    await once(secure.resume(), 'close');
+    expect(tcp.bytesRead - before).toBe(input.length);
+    expect(reads).toEqual([1, 1, 16_384, 16_384, 7_232, undefined]);
+  },
+);

@@ -94,10 +94,13 @@ test.for([
     const program = `
     const { openClient, readCluster } = await import('${LIBRARY}');
     const client = openClient(await readCluster(${JSON.stringify(cluster.directory)}, 'writer'));
-    await client.put('a', 'x'.repeat(300_000));
+    await client.put('a', 'x'.repeat(900_000));
     console.log(String((await client.get('a')).value.length));
+    // L2: no bound on TLS input may take this data for a flood, whatever the runtime counts.
+    await new Promise((checked) => setTimeout(checked, 300));
+    console.log(JSON.stringify(client.missing));
     await client.close();`;
-    expect(await run(program, [runtime, ...args])).toBe('300000\n');
+    expect(await run(program, [runtime, ...args])).toBe('900000\n[]\n');
   },
 );
 

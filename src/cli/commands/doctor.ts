@@ -3,7 +3,7 @@ import path from 'node:path';
 import { maxOf } from '../../base/collections.ts';
 import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
-import { findRuntimeTlsFault } from '../../network/tls/node-tls.ts';
+import { findCertificateChainLimit } from '../../network/tls/node-tls.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
 import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
@@ -75,8 +75,8 @@ async function examine(
     certificate,
     ...(await checkPorts(node, cli.flags, options, runs)),
   ];
-  const fault = tls && findRuntimeTlsFault();
-  if (fault !== null) found.push(warningFinding('runtime', fault.text, fault.advice));
+  const limit = findCertificateChainLimit(tls, known.configuration.encrypted);
+  if (limit !== null) found.push(warningFinding('runtime', limit.text, limit.advice));
   if (client !== null && client.verdict !== 'ok') found.push(client);
   if (node.genesis.document.service === 'etcd' && refusal !== null)
     found.push(warningFinding('etcd client', refusal, 'put its certificate and key there'));

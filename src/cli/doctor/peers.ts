@@ -56,8 +56,10 @@ export async function checkPeers(
 ): Promise<readonly DoctorFinding[]> {
   const { self, genesis, known, keys } = node;
   const ed25519 = bestNativeEd25519();
+  /** Also has the epochs that peers prove during this check. */
+  const epochs = known.copy();
   const { accept, context, initiate } = createHandshakeFactory(
-    { self, clusterId: genesis.clusterId, epochs: known.copy() },
+    { self, clusterId: genesis.clusterId, epochs },
     {
       linkSigner: () => (message) => ed25519.sign(message, keys.present.secretKey),
       ed25519,
@@ -70,7 +72,7 @@ export async function checkPeers(
     accept,
     context,
     tls: () => tls,
-    isEncrypted: () => known.configuration.encrypted,
+    isEncrypted: () => epochs.configuration.encrypted,
     log: () => undefined,
     nowMs: () => performance.now(),
     ownerOf: (claim) => findClaimedCertOwner(known, claim),

@@ -78,23 +78,35 @@ export function followCredentialReloads(
   credentials.onChange(({ context }) => setSecureContext(server, context));
 }
 
+/**
+ * L2: whether a node with certificates asks for those of others. OpenSSL then verifies whatever chain a stranger sends,
+ * which can take a second. So a node asks only if it needs the answer.
+ */
+export function asksForCertificates(tls: NodeTlsSettings | null, isEncrypted: boolean): boolean {
+  return tls !== null && (!isEncrypted || tls.wantsCertificates);
+}
+
 export class TlsDemultiplexer {
   readonly #options: NodeTlsSettings;
   readonly #deps: TlsDemultiplexerDeps;
   readonly #mutual: TlsServer;
+  /** Like `#mutual`, but asks for no certificate. */
+  readonly #forListedKeys: TlsServer;
   /** A TLS server that asks for no client certificate, because a browser without one fails if it is asked. */
   readonly #forBrowsers: TlsServer;
 
   constructor(options: NodeTlsSettings, deps: TlsDemultiplexerDeps) {
     this.#options = options;
     this.#deps = deps;
+    const ALPNProtocols = [ALPN_WITH_CERTIFICATES, ALPN_WITHOUT_CERTIFICATES];
     this.#mutual = this.#makeServer({
-      ALPNProtocols: [ALPN_WITH_CERTIFICATES, ALPN_WITHOUT_CERTIFICATES],
+      ALPNProtocols,
       requestCert: true,
       // The certificate is checked after the other end has sent its name, so that this node can report the reason for a
       // refusal.
       rejectUnauthorized: false,
     });
+    this.#forListedKeys = this.#makeServer({ ALPNProtocols });
     this.#forBrowsers = this.#makeServer({ ALPNProtocols: ['http/1.1'] });
   }
 
@@ -107,10 +119,13 @@ export class TlsDemultiplexer {
   }
 
   /** Starts the TLS handshake on a paused socket. `record` is its first TLS record, which chooses the server. */
-  accept(socket: Socket, record: Buffer): void {
+  accept(socket: Socket, record: Buffer, isEncrypted: boolean): void {
     const isBound =
       record.includes(ALPN_WITH_CERTIFICATES) || record.includes(ALPN_WITHOUT_CERTIFICATES);
-    (isBound ? this.#mutual : this.#forBrowsers).emit('connection', socket);
+    const bound = asksForCertificates(this.#options, isEncrypted)
+      ? this.#mutual
+      : this.#forListedKeys;
+    (isBound ? bound : this.#forBrowsers).emit('connection', socket);
   }
 
   /**

@@ -1,6 +1,5 @@
 /** Finds a node's TLS settings: from its options, or from the certificates in its data directory. */
 import { existsSync } from 'node:fs';
-import process from 'node:process';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import { csrResponsePath, installPendingCertificate } from '../certificates/install.ts';
@@ -10,7 +9,7 @@ import {
   type ValidityPeriods,
 } from '../certificates/files.ts';
 import type { TlsFiles } from './credentials.ts';
-import type { NodeTlsSettings } from './demultiplexer.ts';
+import { asksForCertificates, type NodeTlsSettings } from './demultiplexer.ts';
 import { ReloadingCredentials, type ReloadingCredentialsDeps } from './reloading-credentials.ts';
 import { nodeCertificateOwner } from './owner.ts';
 
@@ -30,14 +29,19 @@ interface TlsOwner {
   readonly known: EpochHistory;
 }
 
-/** The fault of this Node.js that affects a node with certificates; null if none is known. */
-export function findRuntimeTlsFault(
-  { node, openssl }: Record<'node' | 'openssl', string> = process.versions,
+/** L2: the limit of a node that asks for certificates; null for any other node. */
+export function findCertificateChainLimit(
+  tls: NodeTlsSettings | null,
+  isEncrypted: boolean,
 ): { readonly text: string; readonly advice: string } | null {
-  if (!openssl.startsWith('3.0.')) return null;
+  if (!asksForCertificates(tls, isEncrypted)) return null;
+  const steps = [
+    ...(isEncrypted ? [] : ['run change set --encrypted yes']),
+    ...(tls?.wantsCertificates === true ? ['start this node without --client-certificates'] : []),
+  ];
   return {
-    text: `Node.js ${node} has OpenSSL ${openssl}, with which a stranger's certificates can block this node for seconds`,
-    advice: 'use Node.js 26.10 or newer (docs/tls.md)',
+    text: 'this node asks for certificates, so anybody who reaches its port can block it with costly certificate chains',
+    advice: `restrict the port with a firewall, or ${steps.join(' and ')}. First read what that gives up (docs/tls.md, "Costly certificate chains")`,
   };
 }
 
@@ -77,8 +81,6 @@ export async function openNodeTls(
     () => nodeCertificateOwner(known, self),
     { log, clock, renew },
   );
-  const fault = findRuntimeTlsFault();
-  if (fault !== null) log('warn', 'runtime-fault', `${fault.text}: ${fault.advice}`);
   return { credentials, plain, wantsCertificates };
 }
 
