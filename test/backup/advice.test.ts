@@ -24,7 +24,7 @@ type Starts = Readonly<Record<string, Partial<NodeOptions>>>;
 
 /** The words with which a message must name each loss. */
 const LOSS_NAMED: Readonly<Record<Protection, RegExp>> = {
-  tls: /the new cluster has no TLS/u,
+  tls: /get no certificates: the new cluster has no TLS/u,
   sealing: /gets no sealing key for acme\//u,
   removal: /thief is removed|clients that were removed .* work again|this key was removed earlier/u,
   standby: /the new cluster has no standbys/u,

@@ -121,7 +121,7 @@ export async function restoreFromJoinRequests(
       fingerprint,
       ...notes,
       `${home.shown} is complete already`,
-      startStep(cli, home),
+      startStep(cli, home, source),
     ]);
   }
   const reason = { type: 'restored', from: origin.genesis.clusterId } as const;
@@ -174,7 +174,7 @@ export async function restoreFromJoinRequests(
   const notes = await takeOver(cli, source, genesis, { target, old });
   await saveGenesisAndEpochs(home, genesis, []);
   await createRestoredLog(target, certified, origin);
-  await printSteps(cli, [...notes, 'that is a quorum', startStep(cli, home)]);
+  await printSteps(cli, [...notes, 'that is a quorum', startStep(cli, home, source)]);
 }
 
 export function replayListeners({ warnings }: CliContext, line: ProgressLine): ReplayListeners {
@@ -189,8 +189,16 @@ async function printSteps({ err, warnings }: CliContext, steps: readonly string[
   await err.write(joinLines(steps));
 }
 
-function startStep({ program }: CliContext, { shown }: ParticipantKeyDirectory): string {
-  return `${COMPARE_FINGERPRINT_STEP}. Once all match, stop your old node if it still runs, and run: ${program} start ${shellQuote(shown)}`;
+function startStep(
+  { program }: CliContext,
+  { shown }: ParticipantKeyDirectory,
+  { ownMachine }: RestoreSource,
+): string {
+  const start =
+    ownMachine === undefined
+      ? `run: ${program} start`
+      : 'start your own program with the data directory';
+  return `${COMPARE_FINGERPRINT_STEP}. Once all match, stop your old node if it still runs, and ${start} ${shellQuote(shown)}`;
 }
 
 /**

@@ -153,3 +153,12 @@ export function findClientBySecretKey(
   const { publicKey } = deriveKeyPair(secretKey);
   return clients.find((client) => equalBytes(client.publicKey, publicKey));
 }
+
+/** The client of `configuration` whose key is in `file`. */
+export async function findOwnerOfKey(
+  file: string,
+  { clients }: Configuration,
+): Promise<string | undefined> {
+  const key = await readKeyFile(file, 'client').catch(() => null);
+  return key === null ? undefined : findClientBySecretKey(key.secretKey, clients)?.name;
+}

@@ -6,6 +6,7 @@ import {
   type RestoredClusterOptions,
 } from '../../backup/restored-cluster.ts';
 import { roleHasPrivilege } from '../../base/role.ts';
+import type { EpochProof } from '../../consensus/model/certificate.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
@@ -57,14 +58,21 @@ export function planRestore(
  * cluster has committed another, so that one does not count.
  */
 export async function laterConfigurations(
-  { genesis, epochs, prefixes }: RestoreSource,
+  source: RestoreSource,
   old: string,
 ): Promise<readonly Configuration[]> {
+  return (await laterProofs(source, old)).map(({ entry }) => configurationOfEntry(entry));
+}
+
+/** The proofs of the epochs after the source's own, from `old` or from any `epochs.json` in the source. */
+export async function laterProofs(
+  { genesis, epochs, prefixes }: RestoreSource,
+  old: string,
+): Promise<readonly EpochProof[]> {
   const lists = prefixes.map((prefix) => prefix.epochs.proofsAfter(0 as Epoch));
   return lists
     .reduce((a, b) => (b.length > a.length ? b : a), await readProofsIn(old, genesis))
-    .slice(epochs.configuration.epoch)
-    .map(({ entry }) => configurationOfEntry(entry));
+    .slice(epochs.configuration.epoch);
 }
 
 export function signersOf({ clients }: Configuration): readonly ClientRecord[] {

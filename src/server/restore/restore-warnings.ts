@@ -19,8 +19,8 @@ import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
 import { clientKeyFile, KeyFileError, SEALING_DIRECTORY } from '../../storage/key-files.ts';
 import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
 import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
-import { clientsKeptByRestore, type ChangedClientId } from './old-cluster.ts';
-import { laterConfigurations, signersOf } from './restore-plan.ts';
+import { clientsKeptByRestore, findOwnerOfKey, type ChangedClientId } from './old-cluster.ts';
+import { laterConfigurations, laterProofs, signersOf } from './restore-plan.ts';
 import type { RestoreSource } from './restore-source.ts';
 
 export interface PlannedRestore {
@@ -48,7 +48,7 @@ export async function restoreWarnings(
 ): Promise<Readonly<Record<string, readonly string[]>>> {
   const { source, hasMachine } = restore;
   return {
-    TANGAROA_RESTORED_LOG: logWarnings(source),
+    TANGAROA_RESTORED_LOG: await logWarnings(restore),
     TANGAROA_RESTORED_CLUSTER: [
       ...(hasMachine ? [] : machineWarnings(source)),
       ...formatVersionWarnings(source),
@@ -58,7 +58,7 @@ export async function restoreWarnings(
       ...tlsWarnings(restore),
       ...formerCertificateWarnings(restore),
       ...sealingWarnings(restore),
-      ...signerWarnings(restore),
+      ...(await signerWarnings(restore)),
       ...takenClientNameWarnings(source),
       ...plantedKeyWarnings(restore),
       ...clockWarnings(restore),
@@ -71,14 +71,25 @@ function warnIf(holds: boolean, text: string): readonly string[] {
   return holds ? [text] : [];
 }
 
-function logWarnings({ recovery }: RestoreSource): readonly string[] {
+async function logWarnings(restore: PlannedRestore): Promise<readonly string[]> {
+  const { recovery } = restore.source;
   if (recovery === null) return [];
-  const { logs, choice, possibleLoss } = recovery;
+  const { logs, choice } = recovery;
+  const possibleLoss = recovery.possibleLoss ?? (await describeOutdatedLogs(restore));
   return [
     ...logs.flatMap(({ node, warnings }) => warnings.map((warning) => `${node}: ${warning}`)),
     ...[choice, ...choice.others].flatMap(describeOmittedEntries),
     ...(possibleLoss === null ? [] : [possibleLoss]),
   ];
+}
+
+/** B4: an old copy of a log is complete by its own write counter. Only the proof of a later epoch shows its age. */
+async function describeOutdatedLogs({ source, old }: PlannedRestore): Promise<string | null> {
+  const later = await laterProofs(source, old);
+  const index = later.at(-1)?.entry.header.index ?? 0;
+  // G2: `term` entries may follow the end of the logs' epoch, so their index alone does not show a second later epoch.
+  if (index <= source.index && later.length < 2) return null;
+  return `the new cluster may lack acknowledged writes: these logs are out of date, because epochs.json proves a later change, in entry ${index}. Use newer logs or a newer backup, if you have any`;
 }
 
 function oldNodeWarnings({ recovery }: RestoreSource): readonly string[] {
@@ -114,8 +125,21 @@ function standbyWarnings({ source, program }: PlannedRestore): readonly string[]
   ];
 }
 
-function hasKeyOf({ secrets }: PlannedRestore, client: string): boolean {
+function hasKeyFileOf({ secrets }: PlannedRestore, client: string): boolean {
   return secrets !== null && existsSync(clientKeyFile(secrets, client));
+}
+
+/** The signers whose files in `secrets` have the keys that `configuration` lists, and not older or newer ones. */
+async function signersWithKeys(
+  { secrets }: PlannedRestore,
+  configuration: Configuration,
+): Promise<readonly string[]> {
+  if (secrets === null) return [];
+  const found: string[] = [];
+  for (const { name } of signersOf(configuration))
+    if ((await findOwnerOfKey(clientKeyFile(secrets, name), configuration)) === name)
+      found.push(name);
+  return found;
 }
 
 async function hasEpochsOf({ genesis, epochs }: RestoreSource, old: string): Promise<boolean> {
@@ -130,7 +154,7 @@ async function laterChangeWarnings(restore: PlannedRestore): Promise<readonly st
   const changes = newest === undefined ? [] : listConfigChanges(source.configuration, newest);
   // Changes keep `epochs.json` current only where they are signed. The source's own file ends with the source.
   const isInformed =
-    signersOf(newest ?? source.configuration).some(({ name }) => hasKeyOf(restore, name)) &&
+    (await signersWithKeys(restore, newest ?? source.configuration)).length > 0 &&
     source.paths.every((each) => resolve(each) !== resolve(old)) &&
     (await hasEpochsOf(source, old));
   return [
@@ -153,8 +177,8 @@ function isWholeDirectory(restore: PlannedRestore): boolean {
     .filter(({ name, listed }) => listed === 0 && kept.includes(name))
     .map(({ name }) => name);
   return (
-    founders.some((name) => hasKeyOf(restore, name)) &&
-    founders.every((name) => hasKeyOf(restore, name) || otherKeys?.includes(name))
+    founders.some((name) => hasKeyFileOf(restore, name)) &&
+    founders.every((name) => hasKeyFileOf(restore, name) || otherKeys?.includes(name))
   );
 }
 
@@ -222,14 +246,20 @@ function sealingWarnings(restore: PlannedRestore): readonly string[] {
 }
 
 /** G3: a restore needs one administrator, but each later change needs as many as before. */
-function signerWarnings(restore: PlannedRestore): readonly string[] {
+async function signerWarnings(restore: PlannedRestore): Promise<readonly string[]> {
   const { next, otherKeys } = restore;
   if (otherKeys === null || next.administrators < 2) return [];
   const names = signersOf(next).map(({ name }) => name);
-  const absent = names.filter((name) => !otherKeys.includes(name) && !hasKeyOf(restore, name));
+  const present = [...otherKeys, ...(await signersWithKeys(restore, next))];
+  const absent = names.filter((name) => !present.includes(name));
+  const unfit = absent.filter((name) => hasKeyFileOf(restore, name));
+  const reason =
+    unfit.length === 0
+      ? ''
+      : ` The file of ${formatList(unfit)} does not have the key that the source lists.`;
   return warnIf(
     names.length - absent.length < next.administrators,
-    `${next.administrators} administrators must sign each change, and no key of ${formatList(absent)} is here. If too many are lost, nobody can ever change the new cluster: then restore with --client NAME:admin for each lost key`,
+    `${next.administrators} administrators must sign each change, and no key of ${formatList(absent)} is here.${reason} If too many are lost, nobody can ever change the new cluster: then restore with --client NAME:admin for each lost key`,
   );
 }
 
