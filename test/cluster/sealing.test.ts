@@ -91,6 +91,37 @@ test('seal values names the values that it skips, and exits with 0 only if none 
   expect(early.err).toContain('a newer sealing key takes effect at');
 });
 
+test('Q4: seal values asks to be repeated until the cluster refuses plain values', async () => {
+  const { cluster, own, machine } = await started();
+  await using _ = cluster;
+  const keyless = machine();
+  const reminder =
+    /change set .*--sealed acme\/\. Once that change is in force, run seal values again/u;
+  await own('client add second --role admin');
+  await own('change set --administrators 2 --key admin');
+  await own('seal new acme/');
+  const file = path.join(cluster.cwd, 'seal.json');
+  await own(`change set --sealed acme/ --output ${file} --key admin`);
+  expect(await own('seal values acme/')).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(reminder) as string,
+  });
+  expect(await own('seal values acme/ --json')).toMatchObject({
+    out: expect.stringMatching(reminder) as string,
+    err: '',
+  });
+  await keyless('put acme/a/1 secret');
+
+  await own(`change sign ${file} --key second`);
+  await own(`change submit ${file} --key admin`);
+  expect((await keyless('get acme/a/1')).out).toBe('secret\n');
+  for (const prefix of ['acme/', 'acme/a/']) {
+    const { code, err } = await own(`seal values ${prefix}`);
+    expect([code, err.includes('warning')]).toEqual([0, false]);
+  }
+  expect((await keyless('get acme/a/1')).out).toMatch(/^sealed1:/u);
+});
+
 test('seal new does not wait for a cluster that is down', async () => {
   const { cluster, own } = await started();
   await using _ = cluster;

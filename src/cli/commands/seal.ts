@@ -53,7 +53,8 @@ commands, programs, gateways and nodes that use the cluster's folder find the ke
 
 Examples:
   $ tangaroa seal new acme/         values below acme/ are sealed from now on
-  $ tangaroa seal values acme/      also those that were written before
+  $ tangaroa seal values acme/      also those that were written before; repeat it once
+                                    change set --sealed acme/ is in force
   $ tangaroa seal rotate acme/      a new sealing key, which is used in an hour
 `;
 
@@ -141,6 +142,12 @@ function sealCommand({ program, flags }: SealCli, verb: 'new' | 'rotate', prefix
   return `${run.asClient(`seal ${verb}`)} ${prefixArgument(prefix)}`;
 }
 
+/** Spells the change after which nodes refuse plain values under the prefix (Q4). */
+function enforceCommand(run: Invocation, prefix: string): string {
+  const flag = prefix === '' ? '--seal-all yes' : `--sealed ${shellQuote(prefix)}`;
+  return `${run.asAdmin('change set')} ${flag}`;
+}
+
 function noKey(cli: SealCli, prefix: string): CliError {
   return new CliError(
     'environment',
@@ -212,9 +219,8 @@ function remotePortWarnings(
   const unknown = ids.filter((id) => addresses?.has(id) !== true && isHere(id));
   if (remote.length + unknown.length === 0) return [];
   const known = remote.length === 0 ? '' : `, such as ${formatList(remote)},`;
-  const flag = prefix === '' ? '--seal-all yes' : `--sealed ${shellQuote(prefix)}`;
   return [
-    `a node whose etcd port listens beyond 127.0.0.1${known} never uses a sealing key: write through a gateway. If it finds this file in its data directory, or in the directory around it, it refuses these writes and its next start. Otherwise it stores plain values until you run: ${run.asAdmin('change set')} ${flag}`,
+    `a node whose etcd port listens beyond 127.0.0.1${known} never uses a sealing key: write through a gateway. If it finds this file in its data directory, or in the directory around it, it refuses these writes and its next start. Otherwise it stores plain values until you run: ${enforceCommand(run, prefix)}`,
   ];
 }
 
@@ -311,6 +317,18 @@ function pendingActivationMs(
   return latestMs > Date.now() ? latestMs : null;
 }
 
+/** Q4: until the cluster seals the prefix, a program without the key can write a plain value behind the scan. */
+async function plainWriteWarnings(session: CliSession, prefix: string): Promise<readonly string[]> {
+  const { cluster, client, call } = session;
+  // The configuration of plain Raft never changes.
+  if (cluster.genesis.document.protocol === 'raft') return [];
+  const { sealed } = await client.configuration(call);
+  if (sealed.some((each) => prefix.startsWith(each))) return [];
+  return [
+    `nodes still accept plain values ${describePrefix(prefix)}. Give each program that writes them the sealing key, or a gateway. Then run: ${enforceCommand(session, prefix)}. Once that change is in force, run seal values again`,
+  ];
+}
+
 /**
  * Seals all values under the prefix. If it fails, the error states how many were already sealed, because programs
  * without the key can no longer read them.
@@ -331,7 +349,12 @@ async function sealAll(
   const run = async (session: CliSession): Promise<SealValuesSummary> => {
     // Loaded on demand, because other commands do not need it.
     const { sealValues } = await import('../cluster/seal-values.ts');
-    return sealValues(optionsOf(session, prefix), { client: session.client, sealer, onProgress });
+    // Asks before the scan, because a change that takes effect during the scan comes too late for it.
+    const warnings = await plainWriteWarnings(session, prefix);
+    const deps = { client: session.client, sealer, onProgress };
+    const summary = await sealValues(optionsOf(session, prefix), deps);
+    cli.warnings.add(warnings);
+    return summary;
   };
   return await withClient(cli, 'ordered', run, { usesSealingKeys: false }).catch(
     (error: unknown) => {
