@@ -122,8 +122,7 @@ export function createProcessRuntime(): CliRuntime {
       }
     },
     // Loaded on demand, because a node does not need it.
-    openClient: async (options) =>
-      (await import('../network/client-transport.ts')).openClient(options),
+    openClient: async (options) => (await import('./open-client.ts')).openCommandClient(options),
     entry: process.argv[1] ?? '',
     program: programName(),
   };

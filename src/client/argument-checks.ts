@@ -100,6 +100,7 @@ const CLIENT_DEPS = {
   randomBytes: is.callable,
   'log?': is.callable,
   'makeTrust?': is.callable,
+  'warn?': is.callable,
   'onCounted?': is.callable,
   'onOrderedRead?': is.callable,
 };

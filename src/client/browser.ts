@@ -21,7 +21,8 @@ export interface BrowserGlobals {
   readonly crypto: { getRandomValues(array: Uint8Array<ArrayBuffer>): unknown };
   readonly performance: { now(): number };
   readonly Date: { now(): number };
-  readonly console?: { error(...values: unknown[]): void } | undefined;
+  readonly console?:
+    { error(...values: unknown[]): void; warn?(...values: unknown[]): void } | undefined;
   queueMicrotask(callback: () => void): void;
   setInterval(callback: () => void, intervalMs: number): unknown;
   clearInterval(id: never): void;
@@ -49,6 +50,7 @@ export function browserDeps(globals: BrowserGlobals, options: WebSocketOptions =
     digest: portableDigest,
     ed25519: portableEd25519,
     log: (_level, _code, text, { stack }) => globals.console?.error(`tangaroa: ${text}`, stack),
+    warn: (_code, text) => globals.console?.warn?.(`tangaroa: ${text}`),
   };
 }
 

@@ -101,6 +101,7 @@ export function nodeClientDeps(tls?: ClientTls): ClientDeps {
     ed25519: bestNativeEd25519(),
     log: (_level, code, text, { stack }) =>
       process.emitWarning(text, { type: 'TangaroaWarning', code, detail: stack }),
+    warn: (code, text) => process.emitWarning(text, { code }),
   };
 }
 

@@ -3,7 +3,7 @@ import { buildCliParser } from '../../src/cli/program.ts';
 import { describeCommandFailure } from '../../src/cli/report-error.ts';
 import { chooseTextStyler } from '../../src/cli/output/style.ts';
 import type { OutputSink, CliRuntime } from '../../src/cli/runtime.ts';
-import { openClient } from '../../src/network/client-transport.ts';
+import { openCommandClient } from '../../src/cli/open-client.ts';
 
 export interface FakeSink extends OutputSink {
   text(): string;
@@ -30,7 +30,7 @@ export interface FakeEnvironmentOptions {
   readonly cwd?: string;
   readonly stdin?: string | Uint8Array;
   readonly isTerminal?: boolean;
-  readonly openClient?: typeof openClient;
+  readonly openClient?: typeof openCommandClient;
   readonly program?: string;
 }
 
@@ -60,7 +60,7 @@ export function fakeEnvironment(options: FakeEnvironmentOptions) {
     serve: (work) => work(),
     onExit: (callback) => void exits.push(callback),
     lowerPriority: options.goLast ?? (() => undefined),
-    openClient: (client) => Promise.resolve((options.openClient ?? openClient)(client)),
+    openClient: (client) => Promise.resolve((options.openClient ?? openCommandClient)(client)),
     entry: '/nonexistent',
     program: options.program ?? 'tangaroa',
   };

@@ -105,12 +105,14 @@ async function watch(cli: CliContext<WatchFlags>, keyText: string | undefined): 
     keyText === undefined
       ? [watchPrefix, parseBytesArgument('--prefix', prefix ?? '', keyAs)]
       : [watchKey, parseKeyArgument(keyText, keyAs)];
-  await withClient(cli, 'ordered', (session) =>
-    follow(session, target).catch((error: unknown) => {
+  await withClient(cli, 'ordered', async (session) => {
+    // The first result may never come: the prefix may stay empty, or the cluster may be down.
+    await cli.warnings.flush();
+    await follow(session, target).catch((error: unknown) => {
       // A signal is the normal end of this command.
       if (!cli.stop.aborted) throw error;
-    }),
-  );
+    });
+  });
 }
 
 export function registerCliCommands(program: CliCommand): void {

@@ -27,7 +27,7 @@ export class WarningQueue {
 
   /** Shows the warnings now, before the command continues. With `--json` they wait for the next result. */
   async show(): Promise<void> {
-    if (!this.#isJson) await this.#write();
+    if (!this.#isJson) await this.flush();
   }
 
   /** Runs a command, and prints the warnings that no result has taken. */
@@ -39,11 +39,12 @@ export class WarningQueue {
       if (this.#isJson && this.#pending.length > 0) throw new WarnedFailure(error, this.take());
       throw error;
     } finally {
-      await this.#write();
+      await this.flush();
     }
   }
 
-  async #write(): Promise<void> {
+  /** Writes the warnings to standard error now, even with `--json`. */
+  async flush(): Promise<void> {
     for (const line of this.take()) await this.#err.write(`${line}\n`);
   }
 }

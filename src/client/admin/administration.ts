@@ -22,6 +22,9 @@ export class AdminClient {
    * Changes voters or clients (G3), and yields each step: the change is in force, joining nodes catch up, everything is
    * done. The change continues even if the caller stops iterating. Requires the key of an administrator.
    *
+   * If the change lists the key of a removed client again, the process gets a warning with the code
+   * `TANGAROA_REMOVED_KEY`. A browser shows it in its console.
+   *
    * @example
    * const edit = { type: 'set-role', name: 'shop', role: 'writer:shop/' };
    * for await (const step of client.change(edit)) console.log(step.type);

@@ -23,8 +23,9 @@ import { movedOnlyVoter, requireWorkingLinks, type LinkCheckDeps } from './link-
 import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { RequestPipeline } from '../writes/pipeline.ts';
-import type { CallOptions } from '../ports.ts';
+import type { CallOptions, ClientDeps } from '../ports.ts';
 import { requireFeatureSupport } from './release-check.ts';
+import { relistedKeyWarnings } from './relisted-keys.ts';
 import {
   formatSignedChange,
   parseSignedChange,
@@ -77,6 +78,7 @@ export interface ReconfigurerDeps extends LinkCheckDeps, Pick<ClientComponentDep
   readonly ed25519: Ed25519;
   readonly leader: LeaderTracker;
   readonly pipeline: RequestPipeline;
+  readonly warn: ClientDeps['warn'];
 }
 
 interface ChangeDeadline extends Omit<SubmitChangeOptions, 'timeoutMs'> {
@@ -109,7 +111,9 @@ export class Reconfigurer {
 
   async *change(edit: Edit, options: ChangeOptions = {}): AsyncGenerator<ChangeStep, void> {
     const until = this.#until(options);
-    yield* this.#steps(this.#begunBy(await this.#apply(edit, options, until)), until);
+    const next = await this.#apply(edit, options, until);
+    this.#warnOf(next);
+    yield* this.#steps(this.#begunBy(next), until);
   }
 
   /** G4: asks a node to generate its next key, and verifies that the node holds the secret key. */
@@ -158,6 +162,7 @@ export class Reconfigurer {
     const change = this.#parse(texts);
     if (!(await this.#send(change, until)))
       throw clientError('aborted', 'another change was applied first; prepare this one again');
+    this.#warnOf(change.configuration);
     yield* this.#steps(this.#begunBy(change.configuration), until);
   }
 
@@ -207,6 +212,12 @@ export class Reconfigurer {
     );
   }
 
+  /** Every way to propose, read, sign or make a change calls this once. */
+  #warnOf(next: Configuration): void {
+    for (const text of relistedKeyWarnings(next, this.#history.slice(0, next.epoch)))
+      this.#deps.warn?.('TANGAROA_REMOVED_KEY', text);
+  }
+
   #addSignature(
     configuration: Configuration,
     others?: ConfigurationChange['signatures'],
@@ -245,6 +256,7 @@ export class Reconfigurer {
     const { identity } = this.#deps;
     const { clients, administrators } = identity.configuration;
     const signers = change.signatures.map(({ client }) => client);
+    this.#warnOf(change.configuration);
     return {
       text: formatSignedChange(change, identity.context),
       configuration: change.configuration,
