@@ -11,7 +11,7 @@ export interface Block {
   readonly text: string;
 }
 
-const FENCED = /^```(\w*)\n(.*?)^```$/gmsu;
+const FENCED = /^ *```(\w*)\n(.*?)^ *```$/gmsu;
 
 function blocksOf(page: string): readonly Block[] {
   const text = readFileSync(path.join(REPO_ROOT, page), 'utf8');
@@ -19,6 +19,16 @@ function blocksOf(page: string): readonly Block[] {
     const line = text.slice(0, index).split('\n').length;
     return { place: `${page}:${line}`, language, text: code };
   });
+}
+
+/** The only `sh` block of a page that contains `words`. */
+export function recipeOf(page: string, words: string): string {
+  const [block, ...others] = blocksOf(page).filter(
+    ({ language, text }) => language === 'sh' && text.includes(words),
+  );
+  if (block === undefined || others.length > 0)
+    throw new Error(`${page} must have exactly one recipe with "${words}"`);
+  return block.text;
 }
 
 const pages: readonly string[] = ['README.md', ...readPages()];

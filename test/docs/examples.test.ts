@@ -70,7 +70,7 @@ function stepsOf({ language, text }: Block): readonly Step[] {
 
 function isForClient(block: Block): boolean {
   const lines = stepsOf(block).flatMap(({ command }) => command.trim().split('\n'));
-  return lines.every((line) => CLIENT_COMMAND.test(line));
+  return lines.every((line) => CLIENT_COMMAND.test(line.trimStart()));
 }
 
 /** Removes numbers, because revisions and counters depend on earlier writes. */

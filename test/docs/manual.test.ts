@@ -121,6 +121,13 @@ test('a backup, and the restore of a few keys', async () => {
   expect(await ask('tangaroa get fruit/apple')).toBe('good');
 });
 
+test("a node's state is emptied, and rebuilt", async () => {
+  await operator.typeOn(1, `${AS_SERVICE} touch ${DATA}/state/old`);
+  await operator.typeOn(1, operator.recipe('operations', 'state/ -mindepth'));
+  await operator.typeOn(1, `test ! -e ${DATA}/state/old`);
+  await expectNodes(NODES);
+});
+
 test('key rotation', async () => {
   await follow('operations', 'rotate-key');
   await follow('operations', 'client replace shop', OTHER);
@@ -212,7 +219,7 @@ test('a standby, other timeouts, and a move', async () => {
     .recipe('operations', 'member replace n2')
     .replaceAll('n5', 'n6')
     .replace('10.0.0.5', '10.0.0.6')
-    .replace(/^tangaroa member replace.*\n.*/mu, standby);
+    .replace(/^tangaroa member replace.*\n.*/mu, () => standby);
   await operator.type(joining, OTHER);
   await startService([OTHER]);
   await follow('operations', '--election-timeout');

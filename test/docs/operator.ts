@@ -48,8 +48,9 @@ export class Operator {
     for (const command of commandsOf(recipe)) {
       const at = command.includes('# there') ? there : WORKSTATION;
       printed += await this.typeOn(at, await this.#withFingerprint(command));
-      if (command.includes("# also in your shell's profile"))
-        appendFileSync(this.#hosts.pathOf(at, '/root/.profile'), `${command}\n`);
+      const [setting] = /export .*# also in your shell's profile/u.exec(command) ?? [];
+      if (setting !== undefined)
+        appendFileSync(this.#hosts.pathOf(at, '/root/.profile'), `${setting}\n`);
       const [, request] = /> (\w+\.json)/u.exec(command) ?? [];
       if (request !== undefined && at !== WORKSTATION)
         copyFileSync(

@@ -107,7 +107,9 @@ test(
   async () => {
     for (const company of COMPANIES) mkdirSync(folderOf(company));
     const steps = BLOCKS.filter(({ place }) => place.startsWith('docs/sharing.md'))
-      .flatMap(({ text }) => text.replaceAll(/\\\n */gu, '').split('\n'))
+      .map(({ text }) => text.replaceAll(/\\\n */gu, ''))
+      // A comment applies to both commands of a chain.
+      .flatMap((text) => text.replaceAll(/ &&\n +(.*?)( +#.*)/gu, '$2\n$1$2').split('\n'))
       .map((line) => /^(tangaroa .*?) +# ((?:(?:each|acme|beta|gamma|omega)(?:, )?)+)$/u.exec(line))
       .filter((found) => found !== null);
     let members = COMPANIES.filter((company) => company !== 'omega');
