@@ -81,6 +81,8 @@ interface PendingConnection {
   socket: Socket;
   /** Null until TLS has begun. */
   guard: TlsInputGuard | null;
+  /** Whether TLS began in an encrypted epoch, in which this node may have asked for no certificate. */
+  beganEncrypted: boolean;
   /** Refunds the admission charge once the other end has authenticated. */
   readonly authenticated: () => void;
   /** Null until the other end has asked for a WebSocket. */
@@ -95,6 +97,10 @@ interface PendingConnection {
 const HEAD_END = Buffer.from('\r\n\r\n');
 
 const ENCRYPTED = createRejectFrame('version', 'the links of this cluster are encrypted');
+const NO_LONGER_ENCRYPTED = createRejectFrame(
+  'version',
+  'the configuration has changed during the handshake, so the link must be dialed again',
+);
 const UPGRADE = createRejectFrame(
   'version',
   'the links of this cluster are encrypted: upgrade to release 0.4.0 or later. A browser needs wss, and a node with a certificate',
@@ -212,6 +218,7 @@ export class LinkServer {
       sinceMs,
       socket,
       guard: null,
+      beganEncrypted: false,
       authenticated,
       connection: null,
       hello: null,
@@ -236,8 +243,9 @@ export class LinkServer {
   #beginTls(pending: PendingConnection, record: Buffer): void {
     const { socket } = pending;
     pending.guard = new TlsInputGuard(socket);
+    pending.beganEncrypted = this.#deps.isEncrypted();
     if (this.#currentDemultiplexer !== null)
-      return this.#currentDemultiplexer.accept(socket, record, this.#deps.isEncrypted());
+      return this.#currentDemultiplexer.accept(socket, record, pending.beganEncrypted);
     if (!record.includes(ALPN_WITHOUT_CERTIFICATES)) return void socket.destroy();
     this.#listedKeyServer ??= createTlsServerWithoutCerts((secure) =>
       this.#onTlsEstablished(secure),
@@ -378,6 +386,8 @@ export class LinkServer {
       // upgrade. Browsers also omit the header, but they have no channel binding and are let through.
       return knowsEncryption || channelBindingOf(socket) === null ? null : UPGRADE;
     }
+    // This node has learned of the change during the handshake, when it was too late to ask for the peer's certificate.
+    if (pending.beganEncrypted && hello?.role === 'peer') return NO_LONGER_ENCRYPTED;
     // Refuse TLS without a certificate authority while this node requires certificates. Otherwise an upgrade would
     // disable checks on which the operator relies.
     return isTlsWithoutCertificates(socket) && this.#deps.tls()?.plain === false

@@ -142,13 +142,22 @@ test.for([true, false])(
   },
 );
 
+test('L1: a node that learns from a dial that links are no longer encrypted blames no certificate', async () => {
+  await using certificates = await TestCertificates.make();
+  const beta = await startNode('beta', encrypted(), await certificates.of('beta'));
+  const epochs = epochsAfter({ encrypted: true }, { encrypted: false });
+  const alpha = await startNode('alpha', epochs, await certificates.of('alpha'));
+  await until(() => isUp(alpha, 'beta') && isUp(beta, 'alpha'));
+  expect([...alpha.log, ...beta.log].join()).not.toContain('presents no certificate');
+});
+
 test('L1: proofs of several megabytes cross an encrypted link', { tags: 'long' }, async () => {
   const clients = Array.from({ length: 800 }, (_, at) => {
-    const name = `client-${at}`.padEnd(32, 'x');
+    const name = `client-${String(at).padStart(24, '0')}`;
     const { publicKey } = keyOf(name);
     const id = createHash('sha256').update(publicKey).digest('hex') as ClientId;
     return { id, name, publicKey, role: 'reader', listed: 2 as Epoch } as const;
-  }).sort((a, b) => (a.id < b.id ? -1 : 1));
+  });
   const changes = Array.from({ length: 50 }, () => ({ clients }));
   const read = vi.spyOn(TLSSocket.prototype, 'push');
   const beta = await stage.node(
