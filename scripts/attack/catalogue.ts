@@ -12,6 +12,7 @@ import { DISRUPTIVE_FOLLOWER_ATTACKS } from './attacks/disruptive-follower.ts';
 import { CLIENT_FLOOD_ATTACKS } from './attacks/floods-by-clients.ts';
 import { MEMBER_FLOOD_ATTACKS } from './attacks/floods-by-members.ts';
 import { UNAUTHENTICATED_FLOOD_ATTACKS } from './attacks/floods-by-strangers.ts';
+import { TLS_FLOOD_ATTACKS } from './attacks/floods-of-tls.ts';
 import { IMPERSONATION_ATTACKS } from './attacks/impersonation.ts';
 import { LEAKY_FOLLOWER_ATTACKS } from './attacks/leaky-follower.ts';
 import { untilAttackEnds } from './attacker/pace.ts';
@@ -35,7 +36,12 @@ const BY_GROUP: Readonly<Record<Exclude<AttackGroup, 'script'>, readonly AttackD
   'bad-boss': FAULTY_LEADER_ATTACKS,
   impersonation: IMPERSONATION_ATTACKS,
   corruption: CORRUPTION_ATTACKS,
-  exhaustion: [...UNAUTHENTICATED_FLOOD_ATTACKS, ...CLIENT_FLOOD_ATTACKS, ...MEMBER_FLOOD_ATTACKS],
+  exhaustion: [
+    ...UNAUTHENTICATED_FLOOD_ATTACKS,
+    ...CLIENT_FLOOD_ATTACKS,
+    ...MEMBER_FLOOD_ATTACKS,
+    ...TLS_FLOOD_ATTACKS,
+  ],
 };
 
 export const LAB_ATTACKS: readonly LabAttack[] = ATTACK_GROUPS.flatMap((group) =>

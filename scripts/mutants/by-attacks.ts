@@ -68,6 +68,7 @@ const BACKDATED = /the time of the log goes back/u;
 const DEPOSED = /the honest leader \w+ was deposed/u;
 const OUT_OF_TURN = /terms in a row/u;
 const OUTAGE = /nothing was acknowledged for/u;
+const STALLED = either(either(OUTAGE, DEPOSED), /the client \w+ waited for/u);
 
 const DATA: readonly AttackPair[] = [
   {
@@ -303,6 +304,39 @@ const STRANGERS: readonly AttackPair[] = [
   },
 ];
 
+const TLS_INPUT_UNBOUNDED: readonly SourceEdit[] = [
+  ['if (this.#isFlooded) return;', 'return;'],
+  ['onTlsMessage(socket, () => this.#count(socket, RECORDS_PER_MESSAGE));', ''],
+];
+
+const TLS_FLOODS: readonly AttackPair[] = [
+  {
+    attack: 'tls-flood',
+    mutant: mutant(
+      'tls-input-unbounded',
+      'L2',
+      'TLS input without data cannot block a node',
+      ...TLS_INPUT_UNBOUNDED,
+    ),
+    harm: STALLED,
+    guarantees: [],
+    isQuick: true,
+  },
+  {
+    attack: 'member-tls-flood',
+    mutant: mutant(
+      'tls-answers-unbounded',
+      'L2',
+      'a member cannot block the nodes that dial it',
+      ...TLS_INPUT_UNBOUNDED,
+      ['return !this.#pauseMs.has(this.#nowMs());', 'return false;'],
+    ),
+    harm: STALLED,
+    guarantees: [],
+    isQuick: true,
+  },
+];
+
 const PLAIN_PAIRS: readonly AttackPair[] = [...DATA, ...CLIENTS, ...PROGRESS, ...STRANGERS];
 
 function overTls(attack: string): AttackPair {
@@ -315,10 +349,14 @@ function overTls(attack: string): AttackPair {
 const ENCRYPTED_PAIRS: readonly AttackPair[] = [
   { ...overTls('other-member'), isQuick: true },
   overTls('trespass'),
-  overTls('commit-early'),
+  overTls('forge-requests'),
 ];
 
-export const ATTACK_PAIRS: readonly AttackPair[] = [...PLAIN_PAIRS, ...ENCRYPTED_PAIRS];
+export const ATTACK_PAIRS: readonly AttackPair[] = [
+  ...PLAIN_PAIRS,
+  ...ENCRYPTED_PAIRS,
+  ...TLS_FLOODS,
+];
 
 /** The pair's arguments of the lab. */
 export function argumentsOf({ attack, flags = [] }: AttackPair): string {

@@ -3,7 +3,7 @@
  * unauthenticated peer.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { OutsiderContext, OutsiderAttack } from '../../scripts/attack/attack.ts';
+import type { OutsiderAttack } from '../../scripts/attack/attack.ts';
 import { LEAKY_FOLLOWER_ATTACKS } from '../../scripts/attack/attacks/leaky-follower.ts';
 import { impersonateMember } from '../../scripts/attack/attacker/impostor-listener.ts';
 import {
@@ -67,41 +67,12 @@ describe('an unauthorized peer', () => {
   });
 });
 
-/** These ids are higher than `beta`, so neither node may dial it. */
-const captured = ['gamma', 'delta'] as NodeId[];
-
-/** Ends the attack after a few dozen actions. */
-function outside(): OutsiderContext {
-  const over = new AbortController();
-  let deeds = 0;
-  return {
-    genesis: node.genesis,
-    protocol: 'tangaroa',
-    addresses: new Map(node.genesis.document.voters.map(({ id, address }) => [id, address])),
-    clientKey: node.keys.get('client') as Uint8Array,
-    readerKey: generateKeyPair().secretKey,
-    begun: Promise.resolve(),
-    memberKeys: new Map(captured.map((id) => [id, node.keys.get(id) as Uint8Array])),
-    random: new Random(1),
-    stop: over.signal,
-    did: (what, times) => {
-      notes.did(what, times);
-      if (++deeds >= 24) over.abort();
-    },
-    say: (line) => notes.say(line),
-    broke: (guarantee) => notes.broke(guarantee),
-    late: (guarantee) => notes.broke(guarantee),
-    unfinished: (reason) => notes.unfinished(reason),
-    missed: (reason) => notes.missed(reason),
-  };
-}
-
 /** The other attacks need further nodes, or impersonate a member. */
 const strangers = LEAKY_FOLLOWER_ATTACKS.filter(({ name }) => !/^(?:s[qn]|dump)/u.test(name));
 test.each(strangers)(
   '$name: a real node refuses every attempt',
   async ({ act }: OutsiderAttack) => {
-    await act(outside());
+    await act(node.outside(notes));
     const { did, broke } = notes.report;
     expect(broke).toEqual([]);
     for (const deed of Object.keys(did))
@@ -116,7 +87,7 @@ test("a node sends nothing to a server that listens at a peer's address without 
     greeted = id;
     return Promise.resolve('no answer');
   };
-  await impersonateMember(outside(), greet, async () => {
+  await impersonateMember(node.outside(notes), greet, async () => {
     await expect.poll(() => greeted).toBe('beta');
   });
   expect(notes.report).toMatchObject({ broke: [] });
@@ -171,7 +142,7 @@ test('a recording keeps the first and the newest frames of each kind, and sample
   expect(tape.draw(random)).toBeNull();
   for (let number = 0; number < 200; number++) tape.record(BETA, Uint8Array.of(1, 7, number));
   tape.record(BETA, new Uint8Array(1_000_000).fill(8));
-  tape.record(captured[0]!, Uint8Array.of(1, 9, 0));
+  tape.record('gamma' as NodeId, Uint8Array.of(1, 9, 0));
   const kept = tape.newest(7).map(({ frame }) => frame[2]);
   expect([...kept.slice(0, 3), kept.at(-1), kept.length]).toEqual([199, 198, 197, 0, 32]);
   expect(tape.newest(8)).toEqual([]);

@@ -1,7 +1,7 @@
 /** Tests `--encrypted`: the attacker's links over TLS, the attacks that need one kind of links, and the reports. */
 import { describe, expect, test } from 'vitest';
 import { parseLabArguments, type RunAttacksCommand } from '../../scripts/attack/arguments.ts';
-import type { LabAttack } from '../../scripts/attack/attack.ts';
+import type { LabAttack, OutsiderAttack } from '../../scripts/attack/attack.ts';
 import { handshakeAs } from '../../scripts/attack/attacker/handshake.ts';
 import { RawLink } from '../../scripts/attack/attacker/link.ts';
 import { AttackRecorder } from '../../scripts/attack/attacker/recorder.ts';
@@ -12,6 +12,7 @@ import { formatAttackList } from '../../scripts/attack/report/help.ts';
 import { htmlReport } from '../../scripts/attack/report/page.ts';
 import { textReport } from '../../scripts/attack/report/text.ts';
 import { runAttackSession } from '../../scripts/attack/session.ts';
+import { Random } from '../../src/base/random.ts';
 import { BETA, SingleRunningNode } from './one-node.ts';
 import { LAB_RUN_OPTIONS, makeAttackResult, makeLabReport } from './reports.ts';
 import { LEADER_ATTACK, makeRound, OUTSIDER_ATTACK } from './rounds.ts';
@@ -80,6 +81,44 @@ describe('at a node of an encrypted cluster', () => {
     expect(await flood(address)).toEqual([
       'the attack did not take place: no node accepted a connection',
     ]);
+  });
+});
+
+describe('the floods of TLS reach a real node', () => {
+  const act = (name: string) => (attackNamed(name) as OutsiderAttack).act;
+
+  test('tls-flood, also on plain links', async () => {
+    await using node = await SingleRunningNode.start();
+    const notes = new AttackRecorder();
+    const addresses = new Map([[BETA, node.address]]);
+    await act('tls-flood')({ ...node.outside(notes, 10), addresses });
+    expect(Object.keys(notes.report.did).sort()).toEqual([
+      'connections with key updates',
+      'endless ClientHellos in tiny and empty records',
+    ]);
+    expect(verdictAfter(notes).verdict).toBe('held');
+  });
+
+  test('tls-flood has not held if no node speaks TLS', async () => {
+    await using node = await SingleRunningNode.start();
+    const notes = new AttackRecorder();
+    const addresses = new Map([[BETA, node.addressOf('alpha')]]);
+    await act('tls-flood')({ ...node.outside(notes, 2), addresses });
+    expect(verdictAfter(notes).reasons.join()).toContain('no node completed TLS');
+  });
+
+  test.for([
+    [0, 'authenticated links with session tickets'],
+    [1, 'costly certificate chains'],
+    [2, 'authenticated links with key updates'],
+    [3, 'session tickets in place of a handshake'],
+    [4, 'authenticated links with empty records'],
+  ] as const)('member-tls-flood, answer %i: %s', async ([first, what]) => {
+    await using node = await SingleRunningNode.start('encrypted');
+    const notes = new AttackRecorder();
+    const random = Object.assign(new Random(1), { below: () => first });
+    await act('member-tls-flood')({ ...node.outside(notes, 1), random });
+    expect(notes.report.did).toEqual({ [what]: 1 });
   });
 });
 

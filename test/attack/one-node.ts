@@ -1,18 +1,21 @@
 /** One real node of a cluster of four, and the keys of all nodes and clients, to test an attacker's links. */
 import { assert } from '../../src/base/assert.ts';
+import { Random } from '../../src/base/random.ts';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { generateCluster } from '../../src/storage/cluster-files.ts';
 import { formatGenesis, type Genesis } from '../../src/wire/genesis.ts';
-import type { LinkKind } from '../../scripts/attack/attack.ts';
+import type { LinkKind, OutsiderContext } from '../../scripts/attack/attack.ts';
 import {
   claimIdentity,
   clientIdOf,
+  generateKeyPair,
   signFunctionFor,
   type ClaimedIdentity,
 } from '../../scripts/attack/attacker/handshake.ts';
+import type { AttackReporter } from '../../scripts/attack/reporter.ts';
 
 /** Only `beta` runs. */
 const NAMES = ['alpha', 'beta', 'gamma', 'delta'] as NodeId[];
@@ -73,6 +76,33 @@ export class SingleRunningNode implements AsyncDisposable {
       signFunctionFor(key),
     );
     return { ...claim, ...differing };
+  }
+
+  /** The context of an attack that ends after `deedsMax` actions. It has the keys of the nodes that `beta` dials. */
+  outside(notes: AttackReporter, deedsMax = 24): OutsiderContext {
+    const over = new AbortController();
+    const captured = ['gamma', 'delta'] as NodeId[];
+    let deeds = 0;
+    return {
+      genesis: this.genesis,
+      protocol: 'tangaroa',
+      addresses: new Map(this.genesis.document.voters.map(({ id, address }) => [id, address])),
+      clientKey: this.keys.get('client') as Uint8Array,
+      readerKey: generateKeyPair().secretKey,
+      begun: Promise.resolve(),
+      memberKeys: new Map(captured.map((id) => [id, this.keys.get(id) as Uint8Array])),
+      random: new Random(1),
+      stop: over.signal,
+      did: (what, times) => {
+        notes.did(what, times);
+        if (++deeds >= deedsMax) over.abort();
+      },
+      say: (line) => notes.say(line),
+      broke: (guarantee) => notes.broke(guarantee),
+      late: (guarantee) => notes.broke(guarantee),
+      unfinished: (reason) => notes.unfinished(reason),
+      missed: (reason) => notes.missed(reason),
+    };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

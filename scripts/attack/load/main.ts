@@ -7,7 +7,8 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serveParent } from '../../lib/processes/worker.ts';
 import { errorText } from '../../../src/base/text.ts';
-import { nodeClientDeps } from '../../../src/network/client-transport.ts';
+import { createNodeTransport, nodeClientDeps } from '../../../src/network/client-transport.ts';
+import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 import { RealCluster } from '../../lib/cluster/real-cluster.ts';
 import { clientKeyOf, RECONNECTING_CLIENT, type LoadClientSpec } from '../lab/cluster.ts';
 import type { TimeLimits } from '../lab/targets.ts';
@@ -80,7 +81,9 @@ const AUDIT_OPTIONS = { consistency: 'local', pageSize: 2_000, timeoutMs: 30_000
 
 const history = new ClientHistory();
 const logs = new LogAuditor(history);
-const clientDeps = { ...nodeClientDeps(), makeTrust: logs.makeTrust };
+/** Clients dial from another address than nodes, where the system has one, so that an attacker can tell them apart. */
+const transport = createNodeTransport(HAS_LOOPBACK_NETWORK ? '127.0.0.2' : undefined);
+const clientDeps = { ...nodeClientDeps(), transport, makeTrust: logs.makeTrust };
 const stalls = new StallMonitor();
 let cluster = new RealCluster('');
 let clients: readonly LoadClient[] = [];
