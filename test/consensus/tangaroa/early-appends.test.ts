@@ -26,7 +26,7 @@ test.for([
 });
 
 test.for([false, true])(
-  'F7, N2: early entries pass the capacity only with certificates: %s',
+  'F7, N2: early entries pass the entry limit only with certificates: %s',
   (hasCertificates) => {
     const p = new ScriptedPeers(2);
     const entries = p.chain(1, 3 * limits.acceptAheadMax);
