@@ -141,3 +141,8 @@ export function withClients(workload: Workload, clients: number): Workload {
   const clientsMax = loop.type === 'closed' ? loop.inFlight : loop.type === 'rest' ? 1 : Infinity;
   return makeWorkload({ ...workload, clients: Math.min(clients, clientsMax) });
 }
+
+/** Whether a client may have several operations in flight, which the client library then sends as one request. */
+export function canBatch({ loop, clients }: Workload): boolean {
+  return loop.type === 'open' || (loop.type === 'closed' && loop.inFlight > clients);
+}

@@ -22,7 +22,7 @@ import {
 } from '../run/result.ts';
 import { formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
 import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
-import { hasReads, loadName, mixName, readPercentOf } from '../workloads.ts';
+import { canBatch, hasReads, loadName, mixName, readPercentOf } from '../workloads.ts';
 
 function markdownTable({ columns, rows }: TextTable): string {
   const lines = [
@@ -110,17 +110,33 @@ function linksTable(rows: readonly MeasuredRow[]): string {
   });
 }
 
+/** Tangaroa's share of the other system's throughput, at each load of `rows`. */
+function throughputShares(rows: readonly MeasuredRow[], pair: SubjectPair): number[] {
+  return subjectMatches(rows, pair).flatMap((match) => rowRatio(match, 'perSecond')?.value ?? []);
+}
+
+function describeShareRange(rows: readonly MeasuredRow[], pair: SubjectPair): string {
+  const shares = throughputShares(rows, pair);
+  if (shares.length === 0)
+    throw new Error(`the result does not compare Tangaroa with ${pair.base}`);
+  const { min, max } = medianAndRange(shares);
+  return `${describeShare(min)} to ${describeShare(max)}`;
+}
+
+/** etcd's client never batches, so the clients are equal only at loads where none has several operations in flight. */
+function describeShareOfEtcd(rows: readonly MeasuredRow[]): string {
+  const unbatched = rows.filter(({ workload }) => !canBatch(workload));
+  const range = `${describeShareRange(unbatched, ETCD_PAIR)} of etcd's`;
+  const batched = throughputShares(
+    rows.filter(({ workload }) => canBatch(workload)),
+    ETCD_PAIR,
+  );
+  if (batched.length === 0) return range;
+  return `${range}, or up to ${describeShare(medianAndRange(batched).max)} if only our client batches`;
+}
+
 /** The README's first figures: a latency, two rates, and the ranges of the throughput beside plain Raft and etcd. */
 function headline(rows: readonly MeasuredRow[], cores: number): string {
-  const shareOf = (pair: SubjectPair): string => {
-    const ratios = subjectMatches(rows, pair).flatMap(
-      (match) => rowRatio(match, 'perSecond')?.value ?? [],
-    );
-    if (ratios.length === 0)
-      throw new Error(`the result does not compare Tangaroa with ${pair.base}`);
-    const { min, max } = medianAndRange(ratios);
-    return `${describeShare(min)} to ${describeShare(max)}`;
-  };
   const figure = (inFlight: number, clients: number, key: string) =>
     formatFigure(
       rows.find(
@@ -134,7 +150,8 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
   return [
     `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
     `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
-    `Depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft), Tangaroa reaches ${shareOf(PLAIN_PAIR)} of the throughput of our own plain Raft, and ${shareOf(ETCD_PAIR)} of etcd's.`,
+    `Depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft), Tangaroa reaches ${describeShareRange(rows, PLAIN_PAIR)} of the throughput of our own plain Raft.`,
+    `It reaches ${describeShareOfEtcd(rows)}.`,
   ].join('\n');
 }
 

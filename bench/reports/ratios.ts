@@ -14,7 +14,7 @@ import {
   RATIO_LEGEND,
 } from '../../scripts/lib/text/format.ts';
 import type { TextTable } from '../../scripts/lib/text/table.ts';
-import { loadName, makeWorkload, mixName } from '../workloads.ts';
+import { canBatch, loadName, makeWorkload, mixName } from '../workloads.ts';
 import { distinctSubjects, distinctWorkloads, findRow, makeChartBar } from './plots.ts';
 import { figureColumn, type ReportSection } from './sections.ts';
 
@@ -94,10 +94,7 @@ export function pairWithFirstSubject(rows: readonly MeasuredRow[]): SubjectPair[
 export function describeClients(
   rows: readonly Pick<MeasuredRow, 'subject' | 'workload'>[],
 ): string {
-  const hasSeveral = rows.some(
-    ({ workload: { loop, clients } }) =>
-      loop.type === 'open' || (loop.type === 'closed' && loop.inFlight > clients),
-  );
+  const hasSeveral = rows.some(({ workload }) => canBatch(workload));
   const sentences: Record<ClientKind, string> = {
     library: hasSeveral
       ? 'The client library of Tangaroa and plain Raft batches: it sends a client’s waiting operations as one request.'

@@ -49,6 +49,24 @@ test('they disagree with any other run', async () => {
   ]);
 });
 
+test('the headline compares with etcd on equal clients, and names the best load that only ours batches', () => {
+  // The best ratio of all has equal clients, and the worst has not, so that a mixed range shows.
+  const ours: Record<string, number> = {
+    'put-200-1': 900,
+    'put-200-64-from-64': 120,
+    'put-200-64': 700,
+    'put-200-256': 30,
+  };
+  const rows = published.rows.map((row) => {
+    const perSecond = row.subject.id === PRODUCT ? (ours[row.workload.id] ?? 80) : 1_000;
+    const rounds = row.rounds.map((round) => ({ ...round, perSecond }));
+    return { ...row, rounds, figures: computeFigures(rounds) };
+  });
+  const headline = publishedBlocks({ ...published, rows })['README.md']!['headline'];
+  expect(headline).toContain('3 % to 90 % of the throughput of our own plain Raft');
+  expect(headline).toContain("8 % to 90 % of etcd's, or up to 70 % if only our client batches.");
+});
+
 /** The table of links for a run in which each subject has one rate at the published loads with 64 clients. */
 function linksTableOf(rates: Record<string, number>, operations: readonly string[]): string[] {
   const loads = published.rows.filter(
