@@ -32,7 +32,8 @@ import {
 } from './ratios.ts';
 import { detailSections, omitAbsentSections } from './sections.ts';
 
-export const ETCD_INSTALL_HINT = 'On Debian and Ubuntu: apt-get install etcd-server';
+export const ETCD_INSTALL_HINT =
+  'Download etcd 3.6 or newer from https://github.com/etcd-io/etcd/releases, and put it first in the PATH';
 const INSTALL_COMETBFT = 'With Go: go install github.com/cometbft/cometbft/cmd/cometbft@v0.40.1';
 
 /** Throws if etcd is a subject, but not installed. */

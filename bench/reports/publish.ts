@@ -1,9 +1,10 @@
 /** The run whose figures the manual quotes. `publish/pages.ts` writes them. */
 import { ABLATION_SUBJECTS } from '../ablation/index.ts';
+import { etcdVersion } from '../cluster/etcd.ts';
 import { subjectInfo, systemOf } from '../cluster/subjects.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { makeWorkload } from '../workloads.ts';
-import { figureMatrix, missingPeers } from './peers.ts';
+import { ETCD_INSTALL_HINT, figureMatrix, missingPeers } from './peers.ts';
 import {
   makeRows,
   planRows,
@@ -36,6 +37,8 @@ const SECONDS = 3.2;
 const READ_PERCENT = 90;
 /** The run takes up to two hours on two cores, and cannot be published if its time limit ends it. */
 const MINUTES = 180;
+/** The manual compares with a current etcd, and distributions ship much older ones. */
+const ETCD_VERSION_MIN = { major: 3, minor: 6 };
 
 export const PUBLISHED_PAIRS: readonly SubjectPair[] = [
   PLAIN_PAIR,
@@ -56,6 +59,18 @@ export function ablationRows(rows: readonly MeasuredRow[]): MeasuredRow[] {
       )
       .map((row) => ({ ...row, subject: subjectInfo(step) })),
   );
+}
+
+/** A sentence if the installed etcd is too old or names no version; none if it is recent enough or missing. */
+function outdatedEtcd(): string[] {
+  const version = etcdVersion();
+  if (version === null) return [];
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  const least = ETCD_VERSION_MIN;
+  if (major > least.major || (major === least.major && minor >= least.minor)) return [];
+  return [
+    `published figures need etcd ${least.major}.${least.minor} or newer, but the version in the PATH is ${version}, so nothing was measured. ${ETCD_INSTALL_HINT}`,
+  ];
 }
 
 export const publishReport: BenchReport = {
@@ -82,8 +97,8 @@ export const publishReport: BenchReport = {
       ...makeRows(selectSubjects(options, ENCRYPTED), [...unbatched, ...reads]),
       ...makeRows(steps, selectWorkloads(options, ABLATION_IN_FLIGHT)),
     ];
-    const missing = [...missingPeers().values()];
-    if (missing.length > 0) throw new Error(missing.join('. '));
+    const problems = [...outdatedEtcd(), ...missingPeers().values()];
+    if (problems.length > 0) throw new Error(problems.join('. '));
     return { ...planRows(options, rows, { seconds: SECONDS }), minutes: MINUTES };
   },
   lead: ({ rows }) => summarizeComparison(rows, PUBLISHED_PAIRS),

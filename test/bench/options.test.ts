@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BENCH_FLAGS, parseBenchArguments, type BenchFlag } from '../../bench/arguments.ts';
 import { benchHelpText } from '../../bench/help.ts';
 import { checkOutputFiles } from '../../bench/outputs.ts';
@@ -19,9 +19,13 @@ import {
 import { clusterSetupFor } from '../../bench/run/loaded-cluster.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tangaroa-bench-test-'));
-// Plans ask these programs only for their versions.
-for (const program of ['etcd', 'cometbft'])
-  writeFileSync(join(directory, program), '#!/bin/sh\necho 1\n', { mode: 0o755 });
+/** Plans ask these programs only for their versions. */
+function install(program: 'etcd' | 'cometbft', version: string): void {
+  writeFileSync(join(directory, program), `#!/bin/sh\necho '${version}'\n`, { mode: 0o755 });
+}
+const CURRENT_ETCD = 'etcd Version: 3.6.0';
+install('etcd', CURRENT_ETCD);
+install('cometbft', '1');
 beforeAll(() => void vi.stubEnv('PATH', directory));
 afterAll(() => {
   vi.unstubAllEnvs();
@@ -115,6 +119,27 @@ test.for([
   ['publish --rounds 4', /at least 5 --rounds/u],
 ] as const)('%s is refused', async ([line, message]) => {
   await expect(planOf(...line.split(' '))).rejects.toThrow(message);
+});
+
+test.for([
+  ['etcd Version: 3.4.23', '3.4.23'],
+  ['etcd Version: 3.5.21', '3.5.21'],
+  ['etcd Version: 2.9.0', '2.9.0'],
+  ['something else', 'unknown'],
+] as const)('only publish refuses an etcd that prints "%s"', async ([printed, version]) => {
+  install('etcd', printed);
+  onTestFinished(() => install('etcd', CURRENT_ETCD));
+  await expect(planOf('publish')).rejects.toThrow(
+    new RegExp(`need etcd 3\\.6 .* is ${version}, .*github\\.com/etcd-io/etcd/releases`, 'u'),
+  );
+  expect((await planOf('peers')).rows.map(({ subject }) => subject.id)).toContain('etcd:3');
+});
+
+test.for(['3.6.0', '3.10.1', '4.0.0-rc.1'])('publish accepts etcd %s', async (version) => {
+  install('etcd', `etcd Version: ${version}`);
+  onTestFinished(() => install('etcd', CURRENT_ETCD));
+  const { rows } = await planOf('publish');
+  expect(rows.map(({ subject }) => subject.version)).toContain(`etcd ${version}`);
 });
 
 test('--quick plans the loads of the README, and announces its duration', async () => {
