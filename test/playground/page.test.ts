@@ -140,6 +140,29 @@ test.skipIf(browser === null)(
   },
 );
 
+test.skipIf(browser === null)(
+  `at 1366×768, the playback bar does not cover "Make it lie"${why}`,
+  async () => {
+    const route = formatPageRoute({
+      type: 'run',
+      setup: { seed: 41, nodes: 4 },
+      actions: [],
+      atMs: 0,
+    });
+    const page = `<iframe src="/site/index.html${route}" width="1366" height="768"></iframe>
+    <script type="module">${VISITOR}
+      const inner = () => document.querySelector('iframe').contentDocument;
+      await until(() => inner().querySelector('.choices input'));
+      const lie = [...inner().querySelectorAll('button')].find((each) => each.textContent === 'Make it lie');
+      say([lie.getBoundingClientRect().bottom, inner().querySelector('#clock').getBoundingClientRect().top]);
+    </script>`;
+    const site = { content: { '/index.html': page }, folders: { '/site/': directory } };
+    const [buttonBottom, barTop] = JSON.parse(await visit(browser ?? '', site)) as [number, number];
+    expect(buttonBottom).toBeGreaterThan(0);
+    expect(buttonBottom).toBeLessThan(barTop);
+  },
+);
+
 test.skipIf(browser === null)(`the last node that can be added can be removed${why}`, async () => {
   const setup = { seed: 41, nodes: 4 };
   const spare = allNodeNames(setup).slice(setup.nodes);

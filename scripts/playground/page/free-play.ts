@@ -107,8 +107,8 @@ export class FreePlayForm {
         {},
         htmlElement('legend', {}, 'Nodes'),
         this.#choices,
-        this.#buttons(heal),
         this.#lie.element,
+        this.#buttons(heal),
       ),
       htmlElement(
         'fieldset',
