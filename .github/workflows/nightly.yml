@@ -43,7 +43,7 @@ jobs:
       - name: Install the programs of scripts/test/tools.mjs
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends chromium chromium-sandbox prometheus systemd iproute2 jq etcd-server etcd-client
+          apt-get install --yes --no-install-recommends chromium chromium-sandbox firefox-esr prometheus systemd iproute2 jq etcd-server etcd-client
           npm install --global bun@1.5.0 deno@2.9.6
       - run: git config --global --add safe.directory "$PWD"
       # Each run draws new seeds, and prints how to repeat them.

@@ -18,6 +18,7 @@ const TOOLS = {
     debianPackage: 'chromium',
     alternatives: ['chromium-browser', 'google-chrome', 'chrome', 'microsoft-edge'],
   },
+  firefox: { debianPackage: 'firefox-esr', alternatives: ['firefox-esr'] },
   promtool: { debianPackage: 'prometheus' },
   // Earlier versions cannot analyze unit files offline.
   'systemd-analyze': { debianPackage: 'systemd', versionMin: 250, isLinuxOnly: true },

@@ -72,7 +72,7 @@ export class Tab {
   }
 }
 
-export class Browser implements AsyncDisposable {
+export class Browser implements RunningBrowser {
   readonly ended: Promise<unknown>;
   readonly #process: ChildProcess;
   readonly #profile: string;
@@ -138,8 +138,17 @@ async function contentAt(site: Site, location: string): Promise<string | null> {
   return readFile(path.join(site.folders[folder] ?? '', location.slice(folder.length)), 'utf8');
 }
 
-/** Opens `/index.html`, and returns the first text that its script posts to `/said`. */
-export async function visit(browser: string, site: Site): Promise<string> {
+/** A browser that shows a page until it is disposed of. */
+export interface RunningBrowser extends AsyncDisposable {
+  readonly ended: Promise<unknown>;
+}
+
+/** Opens `/index.html`, and returns the first text that its script posts to `/said`. By default `browser` is Chromium. */
+export async function visit(
+  browser: string,
+  site: Site,
+  start = (program: string, url: string): Promise<RunningBrowser> => Browser.start(program, url),
+): Promise<string> {
   let hear: (said: string) => void = () => undefined;
   const said = new Promise<string>((resolve) => (hear = resolve));
   const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -153,7 +162,7 @@ export async function visit(browser: string, site: Site): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   try {
-    await using running = await Browser.start(browser, `http://127.0.0.1:${port}/index.html`);
+    await using running = await start(browser, `http://127.0.0.1:${port}/index.html`);
     return await Promise.race([said, running.ended.then(() => 'the browser ended')]);
   } finally {
     server.closeAllConnections();

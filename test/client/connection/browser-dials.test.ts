@@ -1,4 +1,4 @@
-/** L6: when the time of a dial begins in a browser. `test/docs/firefox.test.ts` checks the model of Firefox. */
+/** L6: when the time of a dial begins in a browser. `test/docs/firefox.test.ts` runs a real Firefox. */
 import { expect, test } from 'vitest';
 import { webSocketTransport, type WebSocketLike } from '../../../src/client/browser.ts';
 import type { Connection } from '../../../src/client/ports.ts';
