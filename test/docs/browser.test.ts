@@ -12,7 +12,7 @@ import { limits } from '../../src/base/limits.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { BLOCKS, isForPage } from './blocks.ts';
-import { findBrowser, visit } from './browser.ts';
+import { findBrowser, INSTALLED_PACKAGES, visit } from './browser.ts';
 
 const browser = findBrowser();
 const why = browser === null ? ': SKIPPED, no browser in PATH (apt-get install chromium)' : '';
@@ -66,7 +66,7 @@ test.skipIf(browser === null)(`the example for a browser${why}`, async () => {
       '/app.js': script,
       '/genesis.json': read('genesis.json'),
     },
-    folders: { '/node_modules/tangaroa/': REPO_ROOT },
+    folders: INSTALLED_PACKAGES,
   });
   expect(said).toMatch(/visits: 1$/mu);
   expect(dialed).toBeGreaterThan(0);
@@ -97,7 +97,7 @@ test.skipIf(browser === null)(`a receipt is checked in a browser${why}`, async (
       '/index.html': page,
       '/app.js': CHECKS_RECEIPT,
     },
-    folders: { '/node_modules/tangaroa/': REPO_ROOT },
+    folders: INSTALLED_PACKAGES,
   });
   expect(said).toBe('true,false');
 });

@@ -10,6 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
 import { WebSocket } from 'ws';
+import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { findTool } from '../../scripts/test/tools.mjs';
 
 /** The path of a browser; null if none is installed. */
@@ -122,6 +123,12 @@ export interface Site {
   /** The folders to serve, by the beginning of their paths. */
   readonly folders: Readonly<Record<string, string>>;
 }
+
+/** The folders of a project in which npm has installed the package's archive. */
+export const INSTALLED_PACKAGES: Site['folders'] = {
+  '/node_modules/tangaroa/dist/': path.join(REPO_ROOT, 'dist'),
+  '/node_modules/@noble/': path.join(REPO_ROOT, 'node_modules/@noble'),
+};
 
 const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css',

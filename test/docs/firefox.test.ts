@@ -9,10 +9,9 @@ import { createServer, type Socket } from 'node:net';
 import path from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
-import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { findTool } from '../../scripts/test/tools.mjs';
 import { BLOCKS } from './blocks.ts';
-import { visit } from './browser.ts';
+import { INSTALLED_PACKAGES, visit } from './browser.ts';
 import { startFirefox } from './firefox.ts';
 
 const firefox = findTool('firefox');
@@ -58,8 +57,8 @@ test.skipIf(firefox === null)(
       '/genesis.json': read('genesis.json'),
       '/writer.key': read('clients/writer.key'),
     };
-    const folders = { '/node_modules/tangaroa/': REPO_ROOT };
-    expect(await visit(firefox as string, { content, folders }, startFirefox)).toBe('visits: 1');
+    const site = { content, folders: INSTALLED_PACKAGES };
+    expect(await visit(firefox as string, site, startFirefox)).toBe('visits: 1');
     expect(hungDials).not.toEqual([]);
   },
 );
