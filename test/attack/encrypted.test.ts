@@ -65,6 +65,14 @@ describe('at a node of an encrypted cluster', () => {
     });
   });
 
+  test('deaf-client has not held if it ends while it opens its links', async () => {
+    await using node = await SingleRunningNode.start('encrypted');
+    const notes = new AttackRecorder();
+    await (attackNamed('deaf-client') as OutsiderAttack).act(node.outside(notes, 1));
+    expect(notes.report.did).toEqual({ 'requests sent': 1 });
+    expect(verdictAfter(notes).reasons.join()).toContain('it had sent no query yet');
+  });
+
   test('an attack that gets no connection has not held', async () => {
     await using node = await SingleRunningNode.start('encrypted');
     const address = node.addressOf('delta');

@@ -18,7 +18,7 @@ import { smallOrderSigner } from '../attacker/small-order-signer.ts';
 import { binaryFrame, hostileFrames } from '../attacker/frames.ts';
 import { signFunctionFor, type SignFunction } from '../attacker/handshake.ts';
 import type { RawLink } from '../attacker/link.ts';
-import { runRoundRobin, runningTargetNodes } from '../attacker/pace.ts';
+import { runRoundRobin, runningTargetNodes, type TargetNode } from '../attacker/pace.ts';
 
 const READS_PER_SECOND = 400;
 /** Frames to each node. At 4 MiB each, these are 32 MiB a second, or a quarter of a gigabit. */
@@ -101,6 +101,27 @@ const HUGE_REQUESTS = 256;
 
 function writeHugeValue(client: FaultyClient): Promise<void> {
   return client.window(1, () => [put(HUGE_KEY, limits.valueBytesMax)]);
+}
+
+const OPENING_MS = 3_000;
+/** A node refuses most of a larger burst from one address (L2). */
+const OPENED_AT_ONCE = 8;
+
+/** Opens as many links to a node as it allows within `OPENING_MS`, so that most of the round is left for the attack. */
+async function openManyLinks(
+  client: FaultyClient,
+  { stop }: OutsiderContext,
+  target: TargetNode,
+): Promise<readonly RawLink[]> {
+  const links: RawLink[] = [];
+  const endMs = performance.now() + OPENING_MS;
+  const isDone = (): boolean =>
+    stop.aborted || performance.now() > endMs || links.length >= limits.connectionsPerClientMax;
+  while (!isDone()) {
+    const opened = await Promise.all(times(OPENED_AT_ONCE, () => client.links.open(target)));
+    links.push(...opened.filter((link) => link !== null));
+  }
+  return links;
 }
 
 const QUERIES: readonly Uint8Array[] = [
@@ -235,23 +256,29 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
     by: 'outsider',
     act: withClient(async (client, outside) => {
       await writeHugeValue(client);
-      const links = new Map<string, (RawLink | null)[]>();
-      for (const target of runningTargetNodes(outside)) {
-        const open = times(limits.connectionsPerClientMax, () => client.links.open(target));
-        links.set(target.node, await Promise.all(open));
-      }
-      for (const link of [...links.values()].flat()) link?.socket.pause();
+      const links = new Map(
+        await Promise.all(
+          runningTargetNodes(outside).map(
+            async (target) => [target.node, await openManyLinks(client, outside, target)] as const,
+          ),
+        ),
+      );
+      for (const link of [...links.values()].flat()) link.socket.pause();
       const query = encodeCommand(HUGE_GET);
+      let hasAsked = false;
       await runRoundRobin(
         outside,
         { perSecond: READS_PER_SECOND, atOnce: 64 },
         ({ node }, turn) => {
-          const link = links.get(node)?.[turn % limits.connectionsPerClientMax];
+          const open = links.get(node) ?? [];
+          const link = open[turn % open.length];
           if (link?.ended !== null) return;
           link.send(client.read(query));
           outside.did('queries whose replies are never read');
+          hasAsked = true;
         },
       );
+      if (!hasAsked) outside.unfinished('it had sent no query yet; use more --seconds');
     }),
   },
   {

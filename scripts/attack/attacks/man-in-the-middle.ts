@@ -144,7 +144,7 @@ export async function runManInTheMiddle(outside: OutsiderContext): Promise<void>
         isRestarted = true;
         await node.stop();
         node = await start();
-        outside.did('restarted the member');
+        outside.say('restarted the member');
       }
       middle.act(tap.passages);
     });
