@@ -139,14 +139,21 @@ const RELEASES = [
   ['0.5.0', 'format 5'],
 ] as const;
 
-test.for(RELEASES.filter((_, at) => IS_FULL_SIZE || at === 0 || at === RELEASES.length - 1))(
-  'a rolling upgrade from %s with kills loses no write, and the releases never diverge',
+const CHECKED = RELEASES.filter((_, at) => IS_FULL_SIZE || at === 0 || at === RELEASES.length - 1);
+
+test.for([
+  ...CHECKED.map(([version, audit]) => [version, 'plain', audit] as const),
+  // The tutorial installs this kind of cluster.
+  [RELEASES[0][0], 'encrypted', RELEASES[0][1]] as const,
+])(
+  'a rolling upgrade from %s with %s links and kills loses no write, and the releases never diverge',
   { timeout: 1_200_000 },
-  async ([version, earlierAudit]) => {
+  async ([version, links, earlierAudit]) => {
     using earlier = await buildRelease(version);
     const flags = ['old:writer', 'new:writer', 'reader:reader', 'admin:admin'].map(
       (client) => `--client=${client}`,
     );
+    if (links === 'encrypted') flags.push('--encrypted');
     await using cluster = await RealCluster.make(4, flags, earlier.program);
     const running = new Map<string, Release>();
     const start = async (id: string, release: Release): Promise<void> => {
