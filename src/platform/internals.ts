@@ -1,6 +1,7 @@
 /** All uses of undocumented parts of Node.js and `ws`. After an update of either, run `test/platform/internals.test.ts`. */
 import http, { type ClientRequest, type RequestOptions } from 'node:http';
 import type { Socket } from 'node:net';
+import process from 'node:process';
 import type { SecureContext, Server as TlsServer, TLSSocket } from 'node:tls';
 
 interface StreamHandle {
@@ -55,6 +56,16 @@ export function interceptReads(socket: Socket, sink: ReadSink): ReadSink {
  */
 export function onTlsMessage(socket: Socket, callback: () => void): void {
   for (const event of ['keylog', 'session']) socket.on(event, () => callback());
+}
+
+/** Node 26 appends a record to the read before it, but only one of more than 300 bytes. */
+const JOINED_RECORD_BYTES_MIN = 256;
+
+/** The most TLS records that a read of this length can hold; Infinity under Bun and Deno, which join all records. */
+export function recordsInRead(bytes: number): number {
+  return 'bun' in process.versions || 'deno' in process.versions
+    ? Infinity
+    : 1 + Math.floor(bytes / JOINED_RECORD_BYTES_MIN);
 }
 
 /** Node.js reports no ticket if the session, which includes the server's certificate, exceeds 10 KiB. */

@@ -244,22 +244,27 @@ test('reportsTickets is true only if Node.js reports them', async () => {
 });
 
 test.for([acceptRawDialer, dialRawAcceptor])(
-  'a socket beneath TLS counts its bytes, also after its close, and each record is one read: %#',
+  'a socket beneath TLS counts its bytes, also after its close, and recordsInRead misses no record: %#',
   async (open) => {
     const { tcp, secure, raw } = await open();
-    const reads: unknown[] = [];
-    const push = internals.interceptReads(secure, (chunk): boolean => {
-      reads.push(chunk?.length);
+    let counted = 0;
+    const push = internals.interceptReads(secure.resume(), (chunk): boolean => {
+      counted += chunk === null ? 0 : internals.recordsInRead(chunk.length);
       return push(chunk);
     });
     const before = tcp.bytesRead;
-    const input = Buffer.concat([
-      raw.records.dataAmongEmptyRecords(Buffer.of(1, 2)),
-      raw.records.data(Buffer.alloc(40_000)),
-    ]);
-    raw.tcp.end(input);
-    await once(secure.resume(), 'close');
-    expect(tcp.bytesRead - before).toBe(input.length);
-    expect(reads).toEqual([1, 1, 16_384, 16_384, 7_232, undefined]);
+    let sent = 0;
+    const even = [1, 100, 200, 256, 320, 400, 600, 16_384].map((length) => [length]);
+    for (const sizes of [...even, [1, 320], [5_000, 1, 1]]) {
+      const lengths = Array.from({ length: 40 }, () => sizes).flat();
+      const input = Buffer.concat(lengths.map((length) => raw.records.data(Buffer.alloc(length))));
+      counted = 0;
+      sent += input.length;
+      raw.tcp.write(input);
+      await until(() => tcp.bytesRead - before === sent);
+      expect(counted, String(sizes)).toBeGreaterThanOrEqual(lengths.length);
+    }
+    await once(secure.destroy(), 'close');
+    expect(tcp.bytesRead - before).toBe(sent);
   },
 );

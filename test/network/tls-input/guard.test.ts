@@ -71,13 +71,15 @@ test('L2: the smallest, the largest and padded records close nothing', async () 
   expect([guard.isFlooded, secure.destroyed]).toEqual([false, false]);
 });
 
-test('L2: behind a large certificate, data is explained to the byte, and pays for no ticket', async () => {
+test('L2: behind a large certificate, data explains its own records, and pays for no flood of tickets', async () => {
   const { guard, secure, records, send } = await guarded(
     await dialRawAcceptor(certificateChain(1, 11_000)),
   );
   const { excessBytes } = guard;
-  await send(records.data(Buffer.alloc(4_000_000)), records.data(Buffer.of(0)));
-  expect(guard.excessBytes).toBe(excessBytes);
+  // Node 26 joins these records.
+  await send(...Array.from({ length: 2_000 }, () => records.data(Buffer.alloc(320))));
+  expect(guard.excessBytes).toBeLessThanOrEqual(excessBytes);
+  await sleep(CHECKED_MS);
   await send(records.data(Buffer.alloc(1_000_000)), records.tickets(tlsExcessBytesMax / 12));
   await until(() => secure.errored instanceof TlsFloodError);
 });
@@ -108,6 +110,27 @@ test.for<[string, (pair: RawPair) => void]>([
   await sleep(CHECKED_MS);
   expect([guard.excessBytes <= 0, secure.destroyed]).toEqual([true, false]);
 });
+
+test.for(['bun', 'deno'])(
+  'L2: the records that %s joins close nothing, even behind a large certificate',
+  { tags: 'long' },
+  async (runtime) => {
+    vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, [runtime]: '1' });
+    const { secure, records, send } = await guarded(
+      await dialRawAcceptor(certificateChain(1, 11_000)),
+    );
+    const push = secure.push.bind(secure);
+    const joined: Buffer[] = [];
+    secure.push = (chunk: Buffer | null) => {
+      if (chunk === null) return push(null);
+      joined.push(chunk);
+      return chunk.at(-1) !== 0xff || push(Buffer.concat(joined.splice(0)));
+    };
+    await send(...Array.from({ length: 13_000 }, () => records.data(Buffer.of(0))));
+    await sleep(CHECKED_MS);
+    expect(secure.destroyed).toBe(false);
+  },
+);
 
 test('L2: the key updates of all connections count in a turn', async () => {
   const [links, updates] = [6, limits.turnRecords / RECORDS_PER_MESSAGE];

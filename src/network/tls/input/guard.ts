@@ -8,11 +8,16 @@ import type { TLSSocket } from 'node:tls';
 import { limits } from '../../../base/limits.ts';
 import { TokenBucket } from '../../../base/token-bucket.ts';
 import { monotonicMs, SharedInterval } from '../../../platform/clock.ts';
-import { interceptReads, onTlsMessage, reportsTickets } from '../../../platform/internals.ts';
+import {
+  interceptReads,
+  onTlsMessage,
+  recordsInRead,
+  reportsTickets,
+} from '../../../platform/internals.ts';
 
 /** What a record adds to its data (RFC 8446, 5.2). */
 const RECORD_OVERHEAD_BYTES = 22;
-/** Data explains this many times its records, because a sender may pad them, and a runtime may join them. */
+/** Data explains this many times its records, because a sender may pad them. */
 const DATA_CREDIT = 3;
 
 /** Anybody can begin many connections, so these are checked often. Open links may be thousands. */
@@ -34,7 +39,7 @@ export class TlsInputGuard {
   });
   #stopChecks: () => void;
   #isFlooded = false;
-  /** The size of the records that have delivered data. */
+  /** An upper bound on the size of the records that have delivered data. */
   #dataBytes = 0;
   /** The factor by which `#dataBytes` explain input. */
   #dataCredit = 0;
@@ -69,7 +74,8 @@ export class TlsInputGuard {
       if (messages.left(monotonicMs()) < 0) this.#closeFlooded();
     });
     const push = interceptReads(secure, (chunk): boolean => {
-      if (chunk !== null) this.#dataBytes += RECORD_OVERHEAD_BYTES + chunk.length;
+      if (chunk !== null)
+        this.#dataBytes += chunk.length + RECORD_OVERHEAD_BYTES * recordsInRead(chunk.length);
       return push(chunk);
     });
   }
@@ -80,7 +86,7 @@ export class TlsInputGuard {
     // The head was data. A runtime that has not reported it will report no other data either.
     this.#isDataReported = this.#dataBytes > 0;
     if (this.#secure === null || !this.#isDataReported) return;
-    // If Node.js reports no tickets, only their bytes show them, so data must not pay for these.
+    // If Node.js reports no tickets, only their bytes show them, so data explains only its own records.
     this.#dataCredit = reportsTickets(this.#secure) ? DATA_CREDIT : 1;
     this.#stopChecks = OPEN_CHECKS.add(() => this.#check());
   }
