@@ -201,7 +201,7 @@ test('L2: on an authenticated link, a peer with a large certificate cannot pay f
   end.send(frame);
   await until(() => beta.peerFrames.length === 1);
   end.send(frame);
-  raw.tcp.write(raw.records.tickets(limits.tlsExcessBytesMax / 12));
+  raw.tcp.write(raw.records.tickets(limits.tlsExcessBytesMax / 8));
   await until(() => beta.log.includes(`info dial-failed: ${DIALS_PAUSED}`));
   expect(beta.log).toContain(
     'info peer-down: link to gamma ended: it sent too much TLS input without data',

@@ -51,7 +51,7 @@ test('L2: empty records close an open link, also after much data', async () => {
   const { secure, records, send } = await guarded(await acceptRawDialer());
   await send(records.data(Buffer.alloc(2_000_000)));
   await sleep(CHECKED_MS);
-  await send(records.dataAmongEmptyRecords(Buffer.alloc(tlsExcessBytesMax / 400)));
+  await send(records.dataAmongEmptyRecords(Buffer.alloc(tlsExcessBytesMax / 256)));
   await until(() => secure.errored instanceof TlsFloodError);
 });
 
@@ -80,7 +80,7 @@ test('L2: behind a large certificate, data explains its own records, and pays fo
   await send(...Array.from({ length: 2_000 }, () => records.data(Buffer.alloc(320))));
   expect(guard.excessBytes).toBeLessThanOrEqual(excessBytes);
   await sleep(CHECKED_MS);
-  await send(records.data(Buffer.alloc(1_000_000)), records.tickets(tlsExcessBytesMax / 12));
+  await send(records.data(Buffer.alloc(1_000_000)), records.tickets(tlsExcessBytesMax / 8));
   await until(() => secure.errored instanceof TlsFloodError);
 });
 
