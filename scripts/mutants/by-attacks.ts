@@ -68,7 +68,7 @@ const BACKDATED = /the time of the log goes back/u;
 const DEPOSED = /the honest leader \w+ was deposed/u;
 const OUT_OF_TURN = /terms in a row/u;
 const OUTAGE = /nothing was acknowledged for/u;
-const STALLED = either(either(OUTAGE, DEPOSED), /the client \w+ waited for/u);
+const STALLED = either(either(OUTAGE, DEPOSED), /took \d+ % of the throughput/u);
 
 const DATA: readonly AttackPair[] = [
   {
@@ -312,6 +312,8 @@ const TLS_INPUT_UNBOUNDED: readonly SourceEdit[] = [
 const TLS_FLOODS: readonly AttackPair[] = [
   {
     attack: 'tls-flood',
+    // This flood only slows writes down. The lab judges that by three rounds, which need a baseline of some length.
+    flags: ['--seconds', '6', '--rounds', '3'],
     mutant: mutant(
       'tls-input-unbounded',
       'L2',

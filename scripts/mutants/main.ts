@@ -145,7 +145,7 @@ function chosenPairs(values: Values): readonly AttackPair[] {
 }
 
 function pairRow(attack: string, build: string, rest: string): string {
-  return `${attack.padEnd(28)}${build.padEnd(31)}${rest}\n`;
+  return `${attack.padEnd(41)}${build.padEnd(31)}${rest}\n`;
 }
 
 function formatRound({ pair, isMutant, verdict, isExpected, reasons }: PairRound): string {

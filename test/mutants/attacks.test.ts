@@ -18,7 +18,11 @@ test('the quick pairs are the attacks that the README links, each in its file, a
   const read = (file: string): string => readFileSync(join(REPO_ROOT, file), 'utf8');
   const links = [...read('README.md').matchAll(/^\[`([a-z-]+)`\]: (scripts\/attack\/.+)$/gmu)];
   const quick = ATTACK_PAIRS.filter(({ isQuick }) => isQuick).map(argumentsOf);
-  const overTls = ['other-member --encrypted', 'tls-flood', 'member-tls-flood'];
+  const overTls = [
+    'other-member --encrypted',
+    'tls-flood --seconds 6 --rounds 3',
+    'member-tls-flood',
+  ];
   expect([...links.map(([, name]) => name!), ...overTls].sort()).toEqual(quick.sort());
   for (const [, name, file] of links) expect(read(file!)).toContain(`name: '${name}'`);
 });
