@@ -11,6 +11,9 @@ import { interceptReads, onTlsMessage, skipReads } from '../../../platform/inter
 /** A key update or a session ticket costs about as much as this many short records. */
 export const RECORDS_PER_MESSAGE = 8;
 
+/** The count restarts only once it has reached this, so that quiet links need no callback for each turn. */
+const QUIET_RECORDS = 256;
+
 export class TlsRecordLimiter {
   readonly #sockets = new Set<Socket>();
   #records = 0;
@@ -30,8 +33,9 @@ export class TlsRecordLimiter {
 
   #count(source: Socket, records: number): void {
     if (!this.#sockets.has(source) || this.#records >= limits.turnRecords) return;
-    if (this.#records === 0) setImmediate(() => (this.#records = 0));
+    const wasQuiet = this.#records < QUIET_RECORDS;
     this.#records += records;
+    if (wasQuiet && this.#records >= QUIET_RECORDS) setImmediate(() => (this.#records = 0));
     if (this.#records < limits.turnRecords) return;
     const restarts = [...this.#sockets].map((socket) => skipReads(socket));
     setImmediate(() => restarts.forEach((restart) => restart()));
