@@ -18,7 +18,12 @@ import { smallOrderSigner } from '../attacker/small-order-signer.ts';
 import { binaryFrame, hostileFrames } from '../attacker/frames.ts';
 import { signFunctionFor, type SignFunction } from '../attacker/handshake.ts';
 import type { RawLink } from '../attacker/link.ts';
-import { runRoundRobin, runningTargetNodes, type TargetNode } from '../attacker/pace.ts';
+import {
+  runRoundRobin,
+  runningTargetNodes,
+  sleepUnlessStopped,
+  type TargetNode,
+} from '../attacker/pace.ts';
 
 const READS_PER_SECOND = 400;
 /** Frames to each node. At 4 MiB each, these are 32 MiB a second, or a quarter of a gigabit. */
@@ -106,6 +111,7 @@ function writeHugeValue(client: FaultyClient): Promise<void> {
 const OPENING_MS = 3_000;
 /** A node refuses most of a larger burst from one address (L2). */
 const OPENED_AT_ONCE = 8;
+const REFUSED_PAUSE_MS = 500;
 
 /** Opens as many links to a node as it allows within `OPENING_MS`, so that most of the round is left for the attack. */
 async function openManyLinks(
@@ -120,6 +126,8 @@ async function openManyLinks(
   while (!isDone()) {
     const opened = await Promise.all(times(OPENED_AT_ONCE, () => client.links.open(target)));
     links.push(...opened.filter((link) => link !== null));
+    // The key is over its rate limit. Further refusals would also use up the quota of the attacker's address.
+    if (opened.includes(null)) await sleepUnlessStopped(stop, REFUSED_PAUSE_MS);
   }
   return links;
 }
@@ -255,7 +263,8 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
       'nodes charge an answer to its client once for each connection (L2), bound what they queue for each client and for all, and close a connection whose client does not read (clientQueueBytesMax, connectionBuffersBytesMax)',
     by: 'outsider',
     act: withClient(async (client, outside) => {
-      await writeHugeValue(client);
+      // The write exceeds the key's rate limit, and nodes then refuse its new links. So all links are opened first.
+      await client.links.all();
       const links = new Map(
         await Promise.all(
           runningTargetNodes(outside).map(
@@ -263,6 +272,7 @@ export const CLIENT_FLOOD_ATTACKS: readonly OutsiderAttack[] = [
           ),
         ),
       );
+      await writeHugeValue(client);
       for (const link of [...links.values()].flat()) link.socket.pause();
       const query = encodeCommand(HUGE_GET);
       let hasAsked = false;
