@@ -48,9 +48,10 @@ function stepsFor(cluster: RealCluster) {
   return { tangaroa, replace, embed, expectOneState };
 }
 
-test.for(
-  EARLIER_VERSIONS.filter((_, at, all) => IS_FULL_SIZE || at === 0 || at === all.length - 1),
-)(
+/** Later releases name their state machine, too. */
+const WITHOUT_NAMES = EARLIER_VERSIONS.slice(0, EARLIER_VERSIONS.indexOf('0.14.0'));
+
+test.for(WITHOUT_NAMES.filter((_, at, all) => IS_FULL_SIZE || at === 0 || at === all.length - 1))(
   'A10: voters of %s link to a new node, but stop it only after their upgrade',
   SLOW,
   async (version) => {
