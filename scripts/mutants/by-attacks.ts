@@ -309,11 +309,13 @@ const TLS_INPUT_UNBOUNDED: readonly SourceEdit[] = [
   ['onTlsMessage(socket, () => this.#count(socket, RECORDS_PER_MESSAGE));', ''],
 ];
 
+/** These floods may only slow writes down. The lab judges that by three rounds, which need a baseline of some length. */
+const THROUGHPUT_FLAGS: readonly string[] = ['--seconds', '6', '--rounds', '3'];
+
 const TLS_FLOODS: readonly AttackPair[] = [
   {
     attack: 'tls-flood',
-    // This flood only slows writes down. The lab judges that by three rounds, which need a baseline of some length.
-    flags: ['--seconds', '6', '--rounds', '3'],
+    flags: THROUGHPUT_FLAGS,
     mutant: mutant(
       'tls-input-unbounded',
       'L2',
@@ -326,6 +328,7 @@ const TLS_FLOODS: readonly AttackPair[] = [
   },
   {
     attack: 'member-tls-flood',
+    flags: THROUGHPUT_FLAGS,
     mutant: mutant(
       'tls-answers-unbounded',
       'L2',

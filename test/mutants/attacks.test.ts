@@ -21,7 +21,7 @@ test('the quick pairs are the attacks that the README links, each in its file, a
   const overTls = [
     'other-member --encrypted',
     'tls-flood --seconds 6 --rounds 3',
-    'member-tls-flood',
+    'member-tls-flood --seconds 6 --rounds 3',
   ];
   expect([...links.map(([, name]) => name!), ...overTls].sort()).toEqual(quick.sort());
   for (const [, name, file] of links) expect(read(file!)).toContain(`name: '${name}'`);
