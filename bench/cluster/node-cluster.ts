@@ -14,6 +14,8 @@ import type {
 
 const PRELOAD = compiledModuleUrl('cluster/preload').href;
 const CONTROL_MS = 5_000;
+/** V8 takes a pause for idleness. Its memory reducer would then shrink the heap, and discard the code of the warm-up. */
+export const KEEP_WARM_FLAG = '--no-memory-reducer';
 
 interface NodeProgram {
   name: string;
@@ -66,7 +68,7 @@ export function startNodeCluster(
         children.spawn(
           name,
           process.execPath,
-          ['--import', PRELOAD, fileURLToPath(program), ...args],
+          [KEEP_WARM_FLAG, '--import', PRELOAD, fileURLToPath(program), ...args],
           { logFile: join(directory, `${name}.log`), ipc: true },
         ),
     })),

@@ -1,6 +1,6 @@
 /** Starts the load generator in its own process, and sends it tasks. */
 import { statSync } from 'node:fs';
-import { setProcessPaused } from '../cluster/node-cluster.ts';
+import { KEEP_WARM_FLAG, setProcessPaused } from '../cluster/node-cluster.ts';
 import type { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { WorkerProcess } from '../../scripts/lib/processes/worker.ts';
 import type { RunningCluster, Workload } from '../contract.ts';
@@ -38,7 +38,7 @@ export class LoadGenerator extends WorkerProcess<LoadRequest> {
   #warmUpValueBytes: number | null = null;
 
   constructor(cluster: RunningCluster, children: ProcessSupervisor, logFile: string) {
-    super(children, 'load', PROGRAM, logFile);
+    super(children, 'load', PROGRAM, logFile, [KEEP_WARM_FLAG]);
     this.#cluster = cluster;
   }
 

@@ -7,9 +7,10 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
 import { setProcessPaused, startNodeCluster } from '../../bench/cluster/node-cluster.ts';
 import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
+import { LoadGenerator } from '../../bench/load/process.ts';
 import { compiledModuleUrl, REPOSITORY_URL } from '../../bench/paths.ts';
 import { rowRatio } from '../../bench/reports/ratios.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
@@ -277,6 +278,18 @@ describe('the module that each node preloads', LONG, () => {
     await expect
       .poll(async () => (await cluster.loopDelays())['one'], { timeout: 60_000 })
       .toBeGreaterThanOrEqual(0);
+  });
+
+  test('runs without the memory reducer, in nodes and in the load generator', async () => {
+    using spawned = vi.spyOn(children, 'spawn');
+    const programs = [{ name: 'one', program: IDLE, args: [] }];
+    const cluster = startNodeCluster(directory, programs, { driver: IDLE, target: null }, children);
+    await new LoadGenerator(cluster, children, join(directory, 'load.log')).end();
+    // Node would pass a flag after the program's name to that program.
+    expect(spawned.mock.calls.map(([name, , args]) => [name, args[0]])).toEqual([
+      ['one', '--no-memory-reducer'],
+      ['load', '--no-memory-reducer'],
+    ]);
   });
 
   test('stops the process and its clock during a pause', async () => {

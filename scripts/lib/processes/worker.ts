@@ -11,8 +11,14 @@ const NEVER = new Promise(() => undefined);
 export class WorkerProcess<Request extends { readonly type: string }> {
   protected readonly child: SupervisedProcess;
 
-  constructor(children: ProcessSupervisor, name: string, program: URL, logFile: string) {
-    const args = [fileURLToPath(program)];
+  constructor(
+    children: ProcessSupervisor,
+    name: string,
+    program: URL,
+    logFile: string,
+    execArgv: readonly string[] = [],
+  ) {
+    const args = [...execArgv, fileURLToPath(program)];
     this.child = children.spawn(name, process.execPath, args, { logFile, ipc: true });
   }
 
