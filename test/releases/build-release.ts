@@ -18,6 +18,7 @@ const COMMITS = {
   '0.12.0': '1e9134de12321ae01203d8ae7efe53b77fccd433',
   '0.13.0': 'e30c723277983ad3c3fb261cda1e0b93bd47e2fd',
   '0.14.0': 'b2ae5f467f6bd0f834b7efda3162c44969a81325',
+  '0.15.0': '7db1aa4b59fe1137d5b6c8ad9f49477d7dbb5888',
 };
 
 export const EARLIER_VERSIONS = Object.keys(COMMITS) as readonly (keyof typeof COMMITS)[];
