@@ -173,3 +173,12 @@ export function decodeReadCommand(bytes: Uint8Array): GetCommand | ScanCommand |
   const decoded = decodeCommand(bytes);
   return decoded.ok ? (decoded.value as GetCommand | ScanCommand) : null;
 }
+
+/**
+ * A dummy command that an administrator's client sends through the log to learn the newest epoch, in which the voters
+ * sign their replies. The result does not matter, so a state machine may reject the command.
+ */
+export const EPOCH_PROBE_COMMAND: Extract<KeyValueCommand, { readonly type: 'get' }> = {
+  type: 'get',
+  key: Uint8Array.of(0),
+};

@@ -1,7 +1,6 @@
 /** A node's metrics, which outlive its replicas. They are summarised only on request. */
 import { equalBytes } from '../base/bytes.ts';
 import { DurationHistogram } from '../base/durations.ts';
-import { EPOCH_PROBE_COMMAND } from '../client/admin/epoch-probe.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { ClientId } from '../consensus/model/ids.ts';
 import type { RefusalCode } from '../consensus/model/message.ts';
@@ -11,7 +10,7 @@ import {
   type SlowLeaderCause,
   type SlowLeaderReport,
 } from '../consensus/model/slowness.ts';
-import { encodeCommand } from '../key-value/command.ts';
+import { encodeCommand, EPOCH_PROBE_COMMAND } from '../key-value/command.ts';
 import { readErrorCode, RESULT_ERRORS, type ResultCode } from '../machine/error-result.ts';
 import { isSnapshotCommand } from '../machine/built-in-query.ts';
 import {

@@ -5,7 +5,7 @@ import { invocationOf } from '../../src/cli/invocation.ts';
 import { collectSuspicions } from '../../src/cli/output/suspicions.ts';
 import { statusJson, statusNotes } from '../../src/cli/output/status.ts';
 import { progressOfJoiningNodes } from '../../src/client/admin/joining.ts';
-import { describeNodeFaults } from '../../src/client/cluster-view.ts';
+import { describeNodeFaults } from '../../src/monitoring/health/cluster-view.ts';
 import { diagnoseRefusals } from '../../src/monitoring/health/refused.ts';
 import { diagnoseStall } from '../../src/monitoring/health/stalled.ts';
 import {

@@ -25,15 +25,19 @@ const MACHINE_API = ['api', 'error-result', 'custom-encoding', 'built-in-query',
 
 const CLIENT = [...MODEL, 'crypto', 'wire', 'key-value', ...MACHINE_API];
 
-const HOST = [
+/** What f+1 nodes confirm about their cluster. The client needs no other part of the monitoring. */
+const CLUSTER_VIEW = 'monitoring/health/cluster-view';
+
+const REPLICA = [
   ...CLIENT,
   ...RAFT_MODEL,
-  'client',
   'consensus/core',
   'consensus/raft',
   'consensus/tangaroa',
   'machine',
 ];
+
+const HOST = [...REPLICA, 'client', CLUSTER_VIEW];
 
 /** The modules by their paths, without `src/`. A file belongs to the longest matching path. */
 export const MODULES: Readonly<Record<string, ModuleRule>> = {
@@ -59,9 +63,10 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: ['@noble/ciphers', '@noble/ed25519', '@noble/hashes'],
   },
   wire: { imports: [...MODEL, ...RAFT_MODEL, 'consensus/core'], packages: [] },
-  client: { imports: CLIENT, packages: [] },
-  'monitoring/health': { imports: [...MODEL, 'wire', 'client'], packages: [] },
-  replica: { imports: HOST, packages: [] },
+  [CLUSTER_VIEW]: { imports: [...MODEL, 'wire'], packages: [] },
+  client: { imports: [...CLIENT, CLUSTER_VIEW], packages: [] },
+  'monitoring/health': { imports: [...MODEL, 'wire', CLUSTER_VIEW], packages: [] },
+  replica: { imports: REPLICA, packages: [] },
   // Runs in a browser. Besides types, it imports only texts.
   'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
   'etcd/http2': { imports: ['base'], packages: [] },
@@ -77,7 +82,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     ],
     packages: ['protobufjs', 'ws'],
   },
-  platform: { imports: [...HOST, 'replica'], packages: ['pino', 'sodium-native'] },
+  platform: { imports: [...REPLICA, 'replica'], packages: ['pino', 'sodium-native'] },
   storage: {
     imports: [...HOST, 'etcd/machine', 'replica', 'platform'],
     packages: ['classic-level', 'memory-level'],

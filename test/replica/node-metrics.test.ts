@@ -1,8 +1,7 @@
 /** Tests what a node remembers about refusals and slow leaders, for `tangaroa why`. */
 import { expect, test } from 'vitest';
-import { EPOCH_PROBE_COMMAND } from '../../src/client/admin/epoch-probe.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
-import { encodeCommand } from '../../src/key-value/command.ts';
+import { encodeCommand, EPOCH_PROBE_COMMAND } from '../../src/key-value/command.ts';
 import { encodeError } from '../../src/machine/error-result.ts';
 import { SNAPSHOT_COMMAND } from '../../src/machine/built-in-query.ts';
 import {

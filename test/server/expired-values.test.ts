@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { fromUtf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
-import { retryModeOf } from '../../src/client/writes/queue.ts';
+import { retryModeOf } from '../../src/client/queue.ts';
 import { errorResult } from '../../src/machine/error-result.ts';
 import { startTestCluster } from '../../src/library/index.ts';
 

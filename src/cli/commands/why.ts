@@ -14,7 +14,7 @@ import {
   confirmedLeaderAndTerm,
   highestConfirmedValue,
   type ClusterView,
-} from '../../client/cluster-view.ts';
+} from '../../monitoring/health/cluster-view.ts';
 import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
 import { diagnoseLogClockSkew } from '../../monitoring/health/log-time.ts';
 import { describeEtcdOutage } from '../../monitoring/health/overview.ts';

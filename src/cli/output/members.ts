@@ -8,7 +8,7 @@ import {
   describeExhaustedTolerance,
   describeNodeFaults,
   evidenceAgainst,
-} from '../../client/cluster-view.ts';
+} from '../../monitoring/health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
   formatHealth,

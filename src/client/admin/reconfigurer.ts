@@ -10,11 +10,11 @@ import { memberOf, type Configuration } from '../../consensus/model/configuratio
 import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
 import { ED25519_KEY_BYTES } from '../../consensus/model/layout.ts';
 import type { Ed25519 } from '../../crypto/ed25519.ts';
+import { EPOCH_PROBE_COMMAND } from '../../key-value/command.ts';
 import { encodeClientMessage } from '../../wire/client.ts';
 import { NEXT_NODE_KEY_QUERY, proofOfPossessionBytes } from '../../wire/next-key.ts';
 import { decodeAnyCommandResult } from '../answers.ts';
 import { editConfiguration, type Edit, type EditOptions } from './edit.ts';
-import { EPOCH_PROBE_COMMAND } from './epoch-probe.ts';
 import { findErasedKeyOwner } from './erased-keys.ts';
 import { TangaroaError } from '../errors.ts';
 import { clientError, commandNotExecutedError, unconfirmedChangeError } from '../error-messages.ts';

@@ -26,7 +26,7 @@ import {
   type QuorumPollRoundOptions,
   type PendingQuorumPoll,
 } from './poll-round.ts';
-import { CommandQueue } from '../writes/queue.ts';
+import { CommandQueue } from '../queue.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { PairedAnswer } from './open-queries.ts';
 import { PollAnswerCollector, ReadIndexAnswerCollector } from './poll-answer-collector.ts';

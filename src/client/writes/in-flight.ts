@@ -11,7 +11,7 @@ import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import { RequestCopies } from './copies.ts';
-import type { QueuedCommand } from './queue.ts';
+import type { QueuedCommand } from '../queue.ts';
 import { RoundTripEstimator } from './round-trip.ts';
 import type { RequestSequenceNumbers } from './session.ts';
 import type { NormalizedReply, ReplyTally } from './tally.ts';

@@ -29,7 +29,7 @@ import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { CommandQueue, rejectUnsealedWrites, type QueuedCommand } from './queue.ts';
+import { CommandQueue, rejectUnsealedWrites, type QueuedCommand } from '../queue.ts';
 import { ReceiptCollector } from './receipts.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
 import { requireSealedValues } from '../refusals.ts';

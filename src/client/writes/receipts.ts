@@ -34,7 +34,7 @@ import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
 import type { RepliedRequestResult } from './tally.ts';
-import type { QueuedCommand } from './queue.ts';
+import type { QueuedCommand } from '../queue.ts';
 import { isSignedBy } from '../reads/open-queries.ts';
 
 /**

@@ -20,7 +20,7 @@ import {
 import type { TangaroaError } from '../errors.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { InFlightRequest, InFlightRequests } from './in-flight.ts';
-import { retryModeOf, type CommandQueue, type QueuedCommand } from './queue.ts';
+import { retryModeOf, type CommandQueue, type QueuedCommand } from '../queue.ts';
 import { decodeReceiptAnswer, isReceiptQueryAnswer, type ReceiptCollector } from './receipts.ts';
 import type { ReplyModeSelector } from './reply-modes.ts';
 import type { ClientProcessSession } from './session.ts';

@@ -4,7 +4,7 @@
  */
 import { formatAge, formatUtcTime } from '../../base/text.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
-import { highestConfirmedValue, type ClusterView } from '../../client/cluster-view.ts';
+import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 
 export interface LogClockSkew {
   readonly aheadMs: number;

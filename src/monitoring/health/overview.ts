@@ -21,7 +21,7 @@ import {
   type ClusterView,
   type NodeHealth,
   type RemainingFaultTolerance,
-} from '../../client/cluster-view.ts';
+} from './cluster-view.ts';
 import { describeEquivocation } from './evidence.ts';
 import { findLogClockSkew, describeLogClockSkew, type LogClockSkew } from './log-time.ts';
 import { spaceUsageByPrefix, type PrefixSpaceUsage } from './space.ts';

@@ -6,7 +6,7 @@ import { formatAge, groupDigits } from '../../base/text.ts';
 import type { ClientRecord } from '../../consensus/model/configuration.ts';
 import type { RefusalSummary } from '../../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
-import { highestConfirmedValue, type ClusterView } from '../../client/cluster-view.ts';
+import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 import { spaceUsageByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';
 
 /** Refusals older than this are ignored, because they do not explain present problems. */

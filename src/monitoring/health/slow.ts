@@ -12,7 +12,7 @@ import {
   confirmedLeaderAndTerm,
   observedQuorumSize,
   type ClusterView,
-} from '../../client/cluster-view.ts';
+} from './cluster-view.ts';
 
 /** Requests that take less than this are not slow. */
 const FAST_MS = 50;

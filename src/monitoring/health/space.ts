@@ -9,7 +9,7 @@ import {
 } from '../../base/text.ts';
 import { isSpaceLimitFull, type SpaceLimit } from '../../base/space-limit.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
-import { highestConfirmedValue, type ClusterView } from '../../client/cluster-view.ts';
+import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 
 export interface PrefixSpaceUsage extends SpaceLimit {
   /** The used bytes: the highest value that at least f+1 nodes report. */

@@ -19,7 +19,7 @@ import {
   observedQuorumSize,
   highestConfirmedValue,
   type ClusterView,
-} from '../../client/cluster-view.ts';
+} from './cluster-view.ts';
 import { findDivergedNodes, describeDivergence } from './divergence.ts';
 
 /** A voter's signature for the waiting entry, or the reason why it is missing. */

@@ -11,7 +11,7 @@ import {
   clusterViewFromOneNode,
   type ClusterView,
   type ClusterMembership,
-} from '../../client/cluster-view.ts';
+} from '../health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { ServerSentEventHub } from './event-streams.ts';
 import type { MetricsInput } from './metrics.ts';

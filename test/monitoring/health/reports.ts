@@ -5,7 +5,7 @@ import {
   type Configuration,
 } from '../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { ClusterView } from '../../../src/client/cluster-view.ts';
+import type { ClusterView } from '../../../src/monitoring/health/cluster-view.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
 import { parseStatusReport } from '../../../src/wire/report.ts';
 

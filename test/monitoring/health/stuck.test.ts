@@ -1,7 +1,10 @@
 /** Nodes that answer, but cannot help a quorum. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { nodeHealth, remainingFaultTolerance } from '../../../src/client/cluster-view.ts';
+import {
+  nodeHealth,
+  remainingFaultTolerance,
+} from '../../../src/monitoring/health/cluster-view.ts';
 import { diagnoseStall } from '../../../src/monitoring/health/stalled.ts';
 import { viewOf } from './reports.ts';
 

@@ -6,7 +6,7 @@ import { NodeMetrics, summarizeMetrics } from '../../../src/replica/node-metrics
 import { AdminPort } from '../../../src/monitoring/port/admin-port.ts';
 import type { MonitoredNode } from '../../../src/monitoring/port/node-monitor.ts';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { clusterViewFromOneNode } from '../../../src/client/cluster-view.ts';
+import { clusterViewFromOneNode } from '../../../src/monitoring/health/cluster-view.ts';
 import { buildOverview, type ClusterOverview } from '../../../src/monitoring/health/overview.ts';
 import { faultModelOf } from '../../../src/wire/protocol.ts';
 import {

@@ -5,15 +5,10 @@ import {
   nodeHealth,
   confirmedLeaderAndTerm,
   remainingFaultTolerance,
-} from '../../src/client/cluster-view.ts';
-import { findDivergedNodes } from '../../src/monitoring/health/divergence.ts';
-import { diagnoseRefusals } from '../../src/monitoring/health/refused.ts';
-import {
-  CONFIGURATION,
-  viewOf,
-  NODES,
-  type ReportOverrides,
-} from '../monitoring/health/reports.ts';
+} from '../../../src/monitoring/health/cluster-view.ts';
+import { findDivergedNodes } from '../../../src/monitoring/health/divergence.ts';
+import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
+import { CONFIGURATION, viewOf, NODES, type ReportOverrides } from './reports.ts';
 
 const [, node2, node3, node4] = NODES as [
   (typeof NODES)[0],

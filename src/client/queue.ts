@@ -1,14 +1,14 @@
 /** Commands that wait to be sent in a request. */
-import { limits } from '../../base/limits.ts';
-import { decodeCommand } from '../../key-value/command.ts';
-import type { AdmissionWindow, WaitingCall } from '../admission.ts';
-import type { CommandType, DecodedReply } from '../answers.ts';
-import type { ClientOptions } from '../ports.ts';
-import { notSentError, type TangaroaError } from '../errors.ts';
-import { queueFullError } from '../error-messages.ts';
-import type { WaitingCaller } from '../deadlines.ts';
-import { requireSealedValues } from '../refusals.ts';
-import type { Sealer } from '../sealing/sealer.ts';
+import { limits } from '../base/limits.ts';
+import { decodeCommand } from '../key-value/command.ts';
+import type { AdmissionWindow, WaitingCall } from './admission.ts';
+import type { CommandType, DecodedReply } from './answers.ts';
+import type { ClientOptions } from './ports.ts';
+import { notSentError, type TangaroaError } from './errors.ts';
+import { queueFullError } from './error-messages.ts';
+import type { WaitingCaller } from './deadlines.ts';
+import { requireSealedValues } from './refusals.ts';
+import type { Sealer } from './sealing/sealer.ts';
 
 /** Whether a repeated command shares its request with others. */
 type RetryMode = 'batched' | 'alone';
