@@ -2,6 +2,7 @@
  * Finds out whether the peers support a feature that earlier releases lack. A link's version proves them (L5). Before
  * 0.7.0, nodes announced them, and a feature that such a node does not announce counts as unsupported.
  */
+import { formatList } from '../base/text.ts';
 import type { Configuration, ReleaseGatedFeature } from '../consensus/model/configuration.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
 import { isQuorum } from '../consensus/model/quorum.ts';
@@ -74,30 +75,45 @@ export function clusterSupportsFeature(
 }
 
 /**
- * C2: whether to accept requests in per-process sessions. Peers need not be checked once the log contains such a
- * request, because every node that follows the log must then support them.
+ * C2: whether this node's status offers per-process sessions. A release without them can read neither such a request in
+ * the log, nor a genesis with a format version above 1. So either proves them, whatever a peer claims.
  */
 export function acceptsProcessSessions(
   voting: Voting,
   deps: Deps & {
     readonly machine: Pick<ReplicatedStateMachine, 'hasProcesses' | 'hasMeteredEntries'>;
+    readonly formatVersion?: number | undefined;
   },
 ): boolean {
-  return deps.machine.hasProcesses || clusterSupportsFeature('sessions', voting, deps);
+  const isProven = (deps.formatVersion ?? 1) > 1 || deps.machine.hasProcesses;
+  return isProven || clusterSupportsFeature('sessions', voting, deps);
 }
 
-const OUTDATED_OR_OFFLINE =
-  'a node of this cluster is offline or runs an earlier release, and may not support';
-/**
- * For each feature, the reason given when a configuration change is refused because some node may not support the
- * feature.
- */
-export const UNSUPPORTED_FEATURE_TEXT: Readonly<Record<ReleaseGatedFeature, string>> = {
-  prefixes: `${OUTDATED_OR_OFFLINE} prefixes in roles and limits`,
-  exchanges: `${OUTDATED_OR_OFFLINE} standbys that replace faulty voters`,
-  sealing: `${OUTDATED_OR_OFFLINE} sealed prefixes`,
-  encryption: `${OUTDATED_OR_OFFLINE} encrypted links`,
-  privileges: `${OUTDATED_OR_OFFLINE} the roles signer, backup and compactor`,
-  parameters: `${OUTDATED_OR_OFFLINE} a change of timeouts`,
-  capacity: `${OUTDATED_OR_OFFLINE} such a small capacity with this many voters`,
+const GATED_FEATURE_TEXT: Readonly<Record<ReleaseGatedFeature, string>> = {
+  prefixes: 'prefixes in roles and limits',
+  exchanges: 'standbys that replace faulty voters',
+  sealing: 'sealed prefixes',
+  encryption: 'encrypted links',
+  privileges: 'the roles signer, backup and compactor',
+  parameters: 'a change of timeouts',
+  capacity: 'such a small capacity with this many voters',
 };
+
+/**
+ * The reason for refusing a change with this feature. It names the peers, because a faulty one can pose as an earlier
+ * release on its links, while its status shows the newest.
+ */
+export function describeUnsupportedFeature(
+  feature: ReleaseGatedFeature,
+  { self, voters }: Voting,
+  deps: Deps,
+): string {
+  const peers = deps.links.peers();
+  const offline = voters.filter((id) => id !== self && peers.get(id)?.connected !== true);
+  const old = peersWithoutFeature(feature, deps);
+  const causes = [
+    ...(old.length > 0 ? [`an earlier release at ${formatList(old)} (upgrade or remove)`] : []),
+    ...(offline.length > 0 ? [`${formatList(offline)} as offline (start or reconnect)`] : []),
+  ];
+  return `some nodes may not support ${GATED_FEATURE_TEXT[feature]}: ${self} sees ${causes.join(', and ')}`;
+}

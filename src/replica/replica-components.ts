@@ -12,7 +12,7 @@ import { ClientFairScheduler } from './clients/client-scheduler.ts';
 import { ClientHandler } from './clients/client-handler.ts';
 import { EarlyReplySender } from './clients/early-replies.ts';
 import type { ReplicaHostFailureCode } from './failure.ts';
-import { clusterSupportsFeature, acceptsProcessSessions } from './features.ts';
+import { clusterSupportsFeature, describeUnsupportedFeature } from './features.ts';
 import { FetchServer } from './peers/fetch-server.ts';
 import { GroupCommitWriter } from './group-writer.ts';
 import { createClientRoleLookup } from './machine-entry.ts';
@@ -181,11 +181,13 @@ function createClientSide<M extends AnyPeerMessage>(
     scheduler,
     receipts,
     status,
-    supportsSessions: () => acceptsProcessSessions({ self, ...configuration }, deps),
-    findUnsupported: (next) =>
-      addedGatedFeatures(configuration, next).find(
-        (feature) => !clusterSupportsFeature(feature, { self, ...configuration }, deps),
-      ),
+    describeUnsupported: (next) => {
+      const voting = { self, ...configuration };
+      const feature = addedGatedFeatures(configuration, next).find(
+        (each) => !clusterSupportsFeature(each, voting, deps),
+      );
+      return feature === undefined ? null : describeUnsupportedFeature(feature, voting, deps);
+    },
     isOfLaterEpoch: (client) => deps.knownEpochs.keysOf('client', client).length > 0,
     onRequest: (request) => {
       replyPolicy?.onRequest(request);

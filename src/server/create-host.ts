@@ -123,6 +123,7 @@ function createSharedReplicaDeps(
     );
   return {
     ...deps,
+    formatVersion: data.genesis.document.edition,
     store: loaded.store,
     epochs: loaded.epochs,
     replyModes: new ReplyModeRegistry(),

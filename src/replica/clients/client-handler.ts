@@ -4,7 +4,7 @@
  */
 import { limits } from '../../base/limits.ts';
 import type { ConfigurationChange } from '../../consensus/model/change.ts';
-import type { Configuration, ReleaseGatedFeature } from '../../consensus/model/configuration.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { ClientId, LogIndex } from '../../consensus/model/ids.ts';
 import type { RefusalCode } from '../../consensus/model/message.ts';
 import type { ClientRequest } from '../../consensus/model/request.ts';
@@ -12,7 +12,6 @@ import type { Verified } from '../../consensus/model/verified.ts';
 import type { VerificationResult } from '../../crypto/verdict.ts';
 import { decodeClientMessage, isChangeFrame, messageIdForRefusal } from '../../wire/client.ts';
 import { decodeReadQuery, isPoll } from '../../wire/read-query.ts';
-import { UNSUPPORTED_FEATURE_TEXT } from '../features.ts';
 import type { ClassifiedRequest } from '../machine-entry.ts';
 import type { ClientConnection } from '../ports.ts';
 import { ClientInbox, type ClientInboxDeps, type ReceivedFrame } from './client-inbox.ts';
@@ -30,12 +29,8 @@ export interface ClientHandlerDeps
     ReadDispatcherDeps,
     Pick<ReplicaComponentDeps, 'verifier'>,
     Pick<ClientInboxDeps, 'shouldHold'> {
-  /** C2: whether the cluster accepts requests in per-process sessions. */
-  readonly supportsSessions: () => boolean;
-  /**
-   * Finds a feature that the next configuration uses, but that some node may not support; undefined if there is none.
-   */
-  readonly findUnsupported: (next: Configuration) => ReleaseGatedFeature | undefined;
+  /** Says why the cluster may not yet use a feature of the next configuration; null if it may use all of them. */
+  readonly describeUnsupported: (next: Configuration) => string | null;
   /**
    * Whether a client that the current epoch does not list is listed in a later epoch, which a handshake has proven
    * (L1).
@@ -51,8 +46,6 @@ export interface ClientHandlerDeps
 }
 
 const STOPPING = 'this node is stopping; ask another one';
-const OLD_PEERS =
-  'a node of this cluster runs an earlier release, which does not support several processes with one client key';
 /** Begins the refusal of a message for another epoch, which has no code of its own. */
 export const OTHER_EPOCH_DETAIL = 'the current epoch is';
 const MANY_LOOKUPS = 'this client is fetching too many old results at once; retry shortly';
@@ -236,13 +229,15 @@ export class ClientHandler {
     this.#onRead({ kind, statement, signature, query, from });
   }
 
+  /**
+   * S1: accepts a per-process session even beside a peer that seems to lack sessions. Otherwise a censoring leader could
+   * pose as such a peer, and this voter would never time the request.
+   */
   #onRequest(from: ClientConnection, request: ClientRequest): void {
     const { verifier, counters, scheduler, replyModes, nowMs, onRequest } = this.#deps;
     const { client, session, first } = request.statement;
     counters.requests++;
     if (this.#refusing) return this.#refuse(from, 'stopping', first, STOPPING);
-    if (session !== undefined && !this.#deps.supportsSessions())
-      return this.#refuse(from, 'stopping', first, OLD_PEERS);
     const verdict = verifier.request(request);
     if (verdict.type !== 'verified') return this.#reject(from, first, verdict);
     counters.verified++;
@@ -260,9 +255,8 @@ export class ClientHandler {
     this.#charge(from.client, change.signatures.length * WORK_COST_US.signature);
     if (this.#refusing) return this.#refuse(from, 'stopping', 0n, STOPPING);
     const verdict = verifier.change(change);
-    const unsupported = this.#deps.findUnsupported(change.configuration);
-    if (unsupported !== undefined)
-      return this.#refuse(from, 'stopping', 0n, UNSUPPORTED_FEATURE_TEXT[unsupported]);
+    const unsupported = this.#deps.describeUnsupported(change.configuration);
+    if (unsupported !== null) return this.#refuse(from, 'stopping', 0n, unsupported);
     if (verdict.type === 'verified') return onChange(verdict.value);
     counters.rejected++;
     const reason =

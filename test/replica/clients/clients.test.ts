@@ -55,19 +55,17 @@ describe('requests', () => {
       ['a quorum is linked, and all of it knows them', [true, true], true],
       ['a peer of an earlier release could not read the entry', [true, true, false], false],
       ['the node does not know what a quorum runs', [true], false],
-    ])('%s', async (_, knowsSessions, taken) => {
+    ])('S1: is accepted, whatever the status offers: %s', async (_, knowsSessions, isOffered) => {
       const rig = new HostFixture();
       rig.links.peers = () => peersOf('sessions', knowsSessions);
-      expect(rig.host.status().takesSessions).toBe(taken);
-      expect(await isTaken(rig)).toBe(taken);
-      if (!taken)
-        expect(singleReply(rig)).toMatchObject({ kind: 'refusal', body: { code: 'stopping' } });
+      expect(rig.host.status().takesSessions).toBe(isOffered);
+      expect(await isTaken(rig)).toBe(true);
     });
 
-    test('is accepted once the log contains one, whichever peers are linked', async ({ rig }) => {
+    test('is offered once the log contains one, whichever peers are linked', ({ rig }) => {
       rig.links.peers = () => peersOf('sessions', [false]);
       rig.machine.hasProcesses = true;
-      expect(await isTaken(rig)).toBe(true);
+      expect(rig.host.status().takesSessions).toBe(true);
     });
   });
 
@@ -106,6 +104,22 @@ describe('requests', () => {
       await afterClientFrame(encodeClientMessage({ kind: 'change', change }), rig),
     );
     expect(answer).toMatchObject({ kind: 'refusal', body: { code } });
+  });
+
+  test.each([
+    [[true, false, true], 'an earlier release at n02 (upgrade or remove)'],
+    [[true], 'n02 and n03 as offline (start or reconnect)'],
+    [
+      [false, false],
+      'an earlier release at n01 and n02 (upgrade or remove), and n03 as offline (start or reconnect)',
+    ],
+  ])('the refusal of a gated change names the peers: %j', async (knowing, seen) => {
+    const rig = new HostFixture();
+    rig.links.peers = () => peersOf('sealing', knowing);
+    const change = signedChange(cluster, nextConfiguration(cluster, NOVELTIES.sealing), ['alice']);
+    await afterClientFrame(encodeClientMessage({ kind: 'change', change }), rig);
+    const detail = `some nodes may not support sealed prefixes: n00 sees ${seen}`;
+    expect(singleReply(rig)).toMatchObject({ body: { detail } });
   });
 
   describe('C2: a request that was executed before', () => {
