@@ -30,8 +30,12 @@ export interface ClientProcessSessionDeps extends Pick<ClientComponentDeps, 'ran
   readonly clock: Pick<ClientComponentDeps['clock'], 'wallMs'>;
 }
 
-/** Whether the cluster supports per-process sessions. A node that is not linked to a quorum cannot tell. */
+/** Whether the cluster supports per-process sessions. A node that catches up, or lacks links to a quorum, cannot tell. */
 type SessionSupport = 'yes' | 'no' | 'unknown';
+
+interface SessionReport extends Pick<StatusReport, 'takesSessions' | 'links'> {
+  readonly core: Pick<StatusReport['core'], 'role'>;
+}
 
 export class ClientProcessSession {
   readonly #deps: ClientProcessSessionDeps;
@@ -179,13 +183,17 @@ export class ClientProcessSession {
     return code === 'superseded' || code === 'sequence-reused' ? 'not-applied' : 'unknown';
   }
 
-  onReport(
-    node: NodeId,
-    { takesSessions, links }: Pick<StatusReport, 'takesSessions' | 'links'>,
-  ): void {
+  onReport(node: NodeId, report: SessionReport): void {
+    this.#supportByNode.set(node, this.#supportIn(node, report));
+  }
+
+  #supportIn(node: NodeId, { takesSessions, links, core }: SessionReport): SessionSupport {
+    if (takesSessions === true) return 'yes';
+    // C2: a node that catches up omits the field, like an earlier release. Its "no" and one liar's would make f+1.
+    if (core.role === 'repairing') return 'unknown';
+    if (takesSessions === undefined) return 'no';
     const linked = links.flatMap(({ peer, connected }) => (connected ? [peer] : []));
-    const canTell = takesSessions !== false || this.#deps.identity.isQuorum([node, ...linked]);
-    this.#supportByNode.set(node, takesSessions === true ? 'yes' : canTell ? 'no' : 'unknown');
+    return this.#deps.identity.isQuorum([node, ...linked]) ? 'no' : 'unknown';
   }
 
   hasReportOf(node: NodeId): boolean {

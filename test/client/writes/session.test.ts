@@ -194,6 +194,19 @@ describe('C2: processes that share a key', () => {
     expect([...sessions]).toEqual([expect.any(String), expect.any(String)]);
   });
 
+  test('C2: nodes that catch up do not help a liar to send a process into the shared session', async () => {
+    const cluster = new FakeCluster();
+    cluster.node(1).takesSessions = false;
+    const starting = [cluster.node(2), cluster.node(3)];
+    for (const node of starting)
+      Object.assign(node, { role: 'repairing', reported: { takesSessions: undefined } });
+    const put = cluster.client().put('a', '1');
+    await cluster.clock.advance(1_000);
+    for (const node of starting) Object.assign(node, { role: 'follower', reported: {} });
+    await cluster.until(put, 500);
+    expect(newest(cluster).session).toBeDefined();
+  });
+
   test('C2: one node that claims to have no links delays no process', async () => {
     const cluster = olderCluster();
     cluster.node(2).isLinked = false;

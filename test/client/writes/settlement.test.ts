@@ -86,7 +86,8 @@ function play(seed: number): number {
     report() {
       const node = random.pick(NODES);
       const takesSessions = (node !== 'liar' && variant !== 'upgrade') || random.chance(1, 2);
-      session.onReport(node, { takesSessions, links: random.chance(3, 4) ? LINKS : [] });
+      const links = random.chance(3, 4) ? LINKS : [];
+      session.onReport(node, { takesSessions, links, core: { role: 'follower' } });
     },
     /** Their first requests were delayed, too, so they void or evict only some of those in flight. */
     otherProcesses() {
