@@ -87,5 +87,5 @@ function describeSkipped(view: ClusterView, percent: number, run: Invocation | n
   const { leader } = confirmedLeaderAndTerm(view);
   const cause = `repeated or void requests cause ${percent} % of the work`;
   if (leader === null || run === null) return cause;
-  return `${cause}. Leader ${leader} may be replaying them, so try another: ${run.asAdmin(`leader transfer ${LONG_TIMEOUT}`)}`;
+  return `${cause}. A client, a follower or leader ${leader} may be replaying them. To rule out the leader, try another: ${run.asAdmin(`leader transfer ${LONG_TIMEOUT}`)}`;
 }

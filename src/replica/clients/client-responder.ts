@@ -62,8 +62,6 @@ interface Recipients {
   readonly connections?: readonly ConnectionId[] | undefined;
   /** C4: set if the client may ask for this answer again while it is on its way. */
   readonly answerId?: string;
-  /** L2: set if the client is not charged for this answer. */
-  readonly isFree?: boolean;
 }
 
 /** C10: the result of one request, to be sent under a signature that covers several results. */
@@ -86,16 +84,8 @@ export class ClientResponder {
   }
 
   /** Sends the result of a request to its client, if it is connected to this node. */
-  reply(request: ClientRequest, index: number, results: readonly Uint8Array[]): void {
-    this.#reply(this.#recipientsOf(request.statement), request, index, results);
-  }
-
-  #reply(
-    to: Recipients,
-    { statement, digest }: ClientRequest,
-    index: number,
-    results: readonly Uint8Array[],
-  ): void {
+  reply({ statement, digest }: ClientRequest, index: number, results: readonly Uint8Array[]): void {
+    const to = this.#recipientsOf(statement);
     if (!this.#isReachable(to)) return;
     const { signer, counters, epoch, context } = this.#deps;
     const signed = signer.sign({
@@ -152,15 +142,6 @@ export class ClientResponder {
   outcome(request: ClientRequest, { index, results }: RequestOutcome): void {
     const isAnswered = this.#deps.replyPolicy?.repliesTo(request.digest) ?? true;
     if (isAnswered && results !== null) this.reply(request, index, results);
-  }
-
-  /**
-   * L2: answers a repeated or void request that its client has not sent to this node. The answer is free, or a leader
-   * could have a client throttled by replaying its requests. Then no voter would read and time the new ones (S1).
-   */
-  unsolicitedOutcome(request: ClientRequest, { index, results }: RequestOutcome): void {
-    const to = { ...this.#recipientsOf(request.statement), isFree: true };
-    if (results !== null) this.#reply(to, request, index, results);
   }
 
   /** S4: refuses a request because this node already holds as many pending requests as it may. */
@@ -249,13 +230,13 @@ export class ClientResponder {
     return this.#isOpen && this.#deps.links.isClientConnected(client, connections);
   }
 
-  #send({ client, connections, answerId, isFree }: Recipients, message: NodeToClientMessage): void {
+  #send({ client, connections, answerId }: Recipients, message: NodeToClientMessage): void {
     const { links, counters, onSent, context } = this.#deps;
     const frame = encodeNodeToClientMessage(message, context.digest);
     const copies = links.sendToClient(client, frame, connections, answerId);
     counters.framesOut += copies;
     // The client is charged for signing and encoding, even if no connection could queue the answer.
-    if (isFree !== true) onSent(client, frame.length * Math.max(1, copies));
+    onSent(client, frame.length * Math.max(1, copies));
   }
 }
 

@@ -4,14 +4,18 @@ import type { ClientRequest } from '../../consensus/model/request.ts';
 /** How many requests that clients sent directly to this node are remembered until their execution. */
 export const TRACKED_REQUESTS_MAX = 65_536;
 
+/** Adds a digest, and evicts the oldest one if the set is full. */
+export function trackDigest(digests: Set<string>, digest: string): void {
+  if (digests.add(digest).size <= TRACKED_REQUESTS_MAX) return;
+  for (const oldest of digests) return void digests.delete(oldest);
+}
+
 export class DirectRequestTracker {
   readonly #digests = new Set<string>();
 
   onRequest({ digest }: ClientRequest): void {
-    this.#digests.add(digest);
-    if (this.#digests.size <= TRACKED_REQUESTS_MAX) return;
-    // Evict the oldest request, which then gets no reply. Its client will retry, and get the result from its session.
-    for (const oldest of this.#digests) return void this.#digests.delete(oldest);
+    // An evicted request gets no reply. Its client will retry, and get the result from its session.
+    trackDigest(this.#digests, digest);
   }
 
   /** Whether this node sends the result of the request; called once, after it was executed. */

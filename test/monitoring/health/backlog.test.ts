@@ -73,7 +73,7 @@ test("a leader's replays are not blamed on the only client that writes", () => {
       ],
     }),
   ).toBe(
-    `${WAIT}: repeated or void requests cause 90 % of the work. Leader node1 may be replaying them, so try another: tangaroa leader transfer --timeout 1h`,
+    `${WAIT}: repeated or void requests cause 90 % of the work. A client, a follower or leader node1 may be replaying them. To rule out the leader, try another: tangaroa leader transfer --timeout 1h`,
   );
 });
 

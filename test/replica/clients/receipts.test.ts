@@ -6,6 +6,7 @@ import type { ClientRequest } from '../../../src/consensus/model/request.ts';
 import { portableDigest } from '../../../src/crypto/digest.ts';
 import { encodeError } from '../../../src/machine/error-result.ts';
 import type { SessionLookupResult } from '../../../src/machine/machine.ts';
+import { encodeClientMessage } from '../../../src/wire/client.ts';
 import { encodeReplyModeQuery, nonceOfSession } from '../../../src/wire/early-reply.ts';
 import {
   encodeExecutionRecord,
@@ -13,7 +14,7 @@ import {
   RECEIPT_OPCODE,
 } from '../../../src/wire/receipt.ts';
 import { batchOf, chainOf, entryOn, requestOf } from '../../../scripts/lib/fixtures/crypto.ts';
-import { sendRead, singleReply } from './client-frames.ts';
+import { afterClientFrame, sendRead, singleReply } from './client-frames.ts';
 import { bob, cluster, HostFixture } from '../harness.ts';
 
 const REQUEST = requestOf(cluster, { first: 5n });
@@ -107,14 +108,14 @@ describe('R2: a process that wants receipts', () => {
   const request = requestOf(cluster, { session: SESSION });
 
   /** The node's message about an entry with this request: the answer to R1's query, or an ordinary reply. */
-  async function told(some: ClientRequest, adapt?: (rig: HostFixture) => void) {
+  async function told(some: ClientRequest, adapt?: (rig: HostFixture) => Promise<unknown>) {
     const rig = await sendRead(
       encodeReplyModeQuery('receipt'),
       new HostFixture(),
       nonceOfSession(SESSION),
     );
     rig.links.toClients.length = 0;
-    adapt?.(rig);
+    await adapt?.(rig);
     const entry = entryOn(cluster.genesis, batchOf(some));
     await rig.wants({ type: 'apply', entries: [entry] });
     return { message: singleReply(rig), entry, rig };
@@ -141,8 +142,11 @@ describe('R2: a process that wants receipts', () => {
     expect((await told(some)).message.kind).toBe('client-reply');
   });
 
-  test('gets an ordinary reply if another entry has executed the request', async () => {
-    const { message } = await told(request, (rig) => void (rig.machine.executedIn = 1));
+  test('gets an ordinary reply if it repeats a request that another entry has executed', async () => {
+    const { message } = await told(request, (rig) => {
+      rig.machine.executedIn = 1;
+      return afterClientFrame(encodeClientMessage({ kind: 'client-request', request }), rig);
+    });
     expect(message.kind).toBe('client-reply');
   });
 });

@@ -1,6 +1,7 @@
 /** L2: tests what a client is sent and charged when a leader orders its request again. */
 import { expect, vi } from 'vitest';
 import type { LogIndex, Term } from '../../../src/consensus/model/ids.ts';
+import { encodeError } from '../../../src/machine/error-result.ts';
 import { ClientFairScheduler } from '../../../src/replica/clients/client-scheduler.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
 import {
@@ -15,16 +16,14 @@ import { afterClientFrame, sendRead } from './client-frames.ts';
 const session = '0123456789abcdef';
 const request = requestOf(cluster, { session });
 const opening = termEntryOn(cluster, cluster.genesis, 1);
+const copies = entryOn(opening, batchOf(...Array.from({ length: 400 }, () => request)));
 
 /** Prepares and commits an entry with 400 copies of the request. */
 async function replay(rig: HostFixture, mode: ReplyMode = 'usual') {
   await sendRead(encodeReplyModeQuery(mode), rig, nonceOfSession(session));
   rig.links.toClients.length = 0;
   const charge = vi.spyOn(ClientFairScheduler.prototype, 'charge');
-  const entries = [
-    opening,
-    entryOn(opening, batchOf(...Array.from({ length: 400 }, () => request))),
-  ];
+  const entries = [opening, copies];
   await rig.wants({ type: 'prepared', term: 1 as Term, entries });
   await rig.wants({ type: 'apply', entries });
   return { replies: rig.links.toClients.length, charges: charge.mock.calls.length };
@@ -38,19 +37,24 @@ test.each(['usual', 'early', 'early-shared', 'receipt'] as const)(
 );
 
 test.each([
-  ['repeated', 1],
-  ['void', 0],
-])('L2, S1: copies of a %s request get one free reply', async (_, index) => {
+  ['an executed request', 1, 'invalid-command', 0],
+  ['an executed request whose result looks void', 1, 'superseded', 0],
+  ['a request that is too old', 0, 'too-old', 0],
+  ['a request with reused numbers', 0, 'sequence-reused', 0],
+  ['a superseded request', 0, 'superseded', 1],
+] as const)('L2, S1: the unrequested replies to replays of %s', async (_, index, code, replies) => {
   const rig = new HostFixture();
   rig.machine.executedIn = index;
-  expect(await replay(rig)).toEqual({ replies: 1, charges: 0 });
+  rig.machine.results = [encodeError(code)];
+  expect(await replay(rig)).toEqual({ replies, charges: replies });
+  await rig.wants({ type: 'apply', entries: [entryOn(copies, batchOf(request))] });
+  expect(rig.links.toClients).toHaveLength(replies);
 });
 
 test('L2: a client pays for the reply to a void request that it has sent to this node', async ({
   rig,
 }) => {
   rig.machine.executedIn = 0;
-  rig.machine.hasProcesses = true;
   await afterClientFrame(encodeClientMessage({ kind: 'client-request', request }), rig);
   expect(await replay(rig)).toEqual({ replies: 1, charges: 1 });
 });

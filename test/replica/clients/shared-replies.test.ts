@@ -151,7 +151,6 @@ test('C10: plain Raft signs nothing, so its nodes share no signature', () => {
   const replyModes = new ReplyModeRegistry();
   const responder = {
     shared: vi.fn<ClientResponder['shared']>(),
-    unsolicitedOutcome: () => undefined,
   };
   const shared = new SharedReplySender({
     replyModes,
