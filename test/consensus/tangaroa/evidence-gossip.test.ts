@@ -109,6 +109,48 @@ test('V4: a peer gets the end of a list that takes more than a minute to send', 
   expect(toldTo(p, 3)).toEqual([5, 6, 7, 8]);
 });
 
+/** A node that holds evidence against n4 at the indexes from 5 on, with so many headers. */
+function holdingPadded(self: number, ...headerCounts: readonly number[]): ScriptedPeers {
+  const p = new ScriptedPeers(self);
+  const headers = (length: number) => Array.from({ length }, () => p.genesis.header);
+  for (const [at, count] of headerCounts.entries()) {
+    const body = gathered(p, 4, 5 + at);
+    const first = { ...body.first, headers: headers(32) };
+    pass(p, 4, { ...body, first, second: { ...body.second, headers: headers(count - 32) } });
+  }
+  p.forget();
+  return p;
+}
+
+const recipientsOfEvidence = (p: ScriptedPeers) =>
+  p.history.flatMap(({ to, message }) => (message.kind === 'evidence' ? [to] : []));
+
+test('V4: a new link gets only the pieces with up to 64 headers', () => {
+  const p = holdingPadded(2, 65, 64);
+  p.connect(2, 3);
+  p.run(3 * HEARTBEAT_MS);
+  expect(toldTo(p, 3)).toEqual([6]);
+});
+
+test('V4: a node resends one large piece a minute, and reaches every peer with each, despite restarts', () => {
+  const p = holdingPadded(2, 65, 65, 65);
+  for (let minutes = 1; minutes <= 9; minutes++) {
+    p.crash(2);
+    p.restart(2);
+    p.tick(60_000);
+    expect(recipientsOfEvidence(p)).toHaveLength(minutes);
+  }
+  for (const peer of [1, 3, 4]) expect(new Set(toldTo(p, peer))).toEqual(new Set([5, 6, 7]));
+});
+
+test('V4: in each minute, the nodes resend their large pieces to different peers', () => {
+  const nodes = [1, 2, 3].map((self) => holdingPadded(self, 65));
+  for (let minute = 0; minute < 3; minute++) {
+    for (const p of nodes) p.tick(60_000);
+    expect(new Set(nodes.map((p) => recipientsOfEvidence(p)[minute])).size).toBe(3);
+  }
+});
+
 test('V4: evidence against one node does not displace evidence against another', () => {
   const p = new ScriptedPeers(2, 7);
   const max = limits.evidencePerCulpritMax;
