@@ -2,6 +2,7 @@
 import { assert } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
 import { limits } from '../base/limits.ts';
+import type { EpochProof } from '../consensus/model/certificate.ts';
 import { chainHasher } from '../consensus/model/entry.ts';
 import { LINK_NONCE_BYTES, type HandshakeFrame } from '../consensus/model/handshake.ts';
 import type { ClusterId, NodeId } from '../consensus/model/ids.ts';
@@ -107,6 +108,22 @@ export function handshakeHandlers(
 }
 
 /**
+ * L2: the frames of the proofs that some connection still queues. Any former key can ask for all proofs on many
+ * connections, and read none, so connections share them. `ws` keeps a frame's buffer alive, but not its view.
+ */
+const QUEUED_PROOFS = new WeakMap<EpochProof, WeakRef<ArrayBufferLike>>();
+
+function encodeSharingProofs(frame: HandshakeFrame): Uint8Array {
+  if (frame.kind !== 'epoch') return encodeHandshake(frame);
+  const queued = QUEUED_PROOFS.get(frame.proof)?.deref();
+  if (queued !== undefined) return new Uint8Array(queued);
+  const bytes = encodeHandshake(frame);
+  assert(bytes.length === bytes.buffer.byteLength, 'a handshake frame fills its buffer');
+  QUEUED_PROOFS.set(frame.proof, new WeakRef(bytes.buffer));
+  return bytes;
+}
+
+/**
  * Sends handshake frames in order, and stops when the queue is full. The other end then gets the remaining epoch proofs
  * when it dials again.
  */
@@ -114,5 +131,6 @@ export function sendHandshakeFrames(
   connection: Connection,
   frames: readonly HandshakeFrame[],
 ): void {
-  frames.every((frame) => connection.send(encodeHandshake(frame), limits.peerQueueBytesMax));
+  if (frames.some(({ kind }) => kind === 'epoch')) connection.encryptInPortions();
+  frames.every((frame) => connection.send(encodeSharingProofs(frame), limits.peerQueueBytesMax));
 }

@@ -27,6 +27,27 @@ export function flushedBytesOf(socket: Socket): number {
   return handle ? handle.bytesWritten - handle.writeQueueSize : 0;
 }
 
+/**
+ * A socket hands all its waiting chunks to TLS in one write, and TLS encrypts them into a copy. This splits the next
+ * such write into portions of whole chunks. Each portion waits until the kernel has accepted the previous one.
+ */
+export function splitNextWrite(socket: Socket, portionBytes: number): void {
+  const writev = socket._writev?.bind(socket);
+  if (writev === undefined) return;
+  socket._writev = (chunks: { chunk: Uint8Array; encoding: BufferEncoding }[], done): void => {
+    socket._writev = writev;
+    const writeFrom = (start: number): void => {
+      let end = start;
+      for (let bytes = 0; end < chunks.length && bytes < portionBytes; end++)
+        bytes += chunks[end]?.chunk.length ?? 0;
+      writev(chunks.slice(start, end), (error) =>
+        error || end === chunks.length ? done(error) : writeFrom(end),
+      );
+    };
+    writeFrom(0);
+  };
+}
+
 export function setNonBlocking(stream: Socket): void {
   handleOf(stream)?.setBlocking?.(false);
 }

@@ -268,3 +268,28 @@ test.for([acceptRawDialer, dialRawAcceptor])(
     expect(tcp.bytesRead - before).toBe(sent);
   },
 );
+
+/** Writes 26 chunks of 100 kB to a TLS socket in one turn. `ended` resolves with the error of the last one. */
+async function writeInPortions() {
+  const { dialed, accepted } = await openSocketPair(true);
+  const chunks = Array.from({ length: 26 }, (_, at) => Buffer.alloc(100_000, 97 + at));
+  internals.splitNextWrite(accepted, 250_000);
+  accepted.cork();
+  const writes = chunks.map((chunk) => new Promise((resolve) => accepted.write(chunk, resolve)));
+  accepted.uncork();
+  return { dialed, accepted, chunks, ended: writes.at(-1) };
+}
+
+test('splitNextWrite hands TLS one portion, counts the rest as unsent, and lets no write overtake', async () => {
+  const { dialed, accepted, chunks } = await writeInPortions();
+  expect(accepted).toHaveProperty('_handle.bytesWritten', 300_000);
+  expect(accepted.writableLength).toBe(2_600_000);
+  accepted.end('last');
+  expect((await text(dialed)) === `${chunks.join('')}last`).toBe(true);
+});
+
+test('splitNextWrite fails the remaining chunks of a destroyed socket', async () => {
+  const { accepted, ended } = await writeInPortions();
+  accepted.destroy();
+  expect(await ended).toBeInstanceOf(Error);
+});
