@@ -36,9 +36,6 @@ const DISCARDED_BYTES_MAX = 262_144;
 /** The memory that a read takes in a paused socket, besides its bytes. */
 const READ_OVERHEAD_BYTES = 256;
 
-/** L2: about how much of a handshake's proofs TLS may copy for a connection that does not read. */
-const TLS_PORTION_BYTES = 262_144;
-
 export interface ConnectionHandlers {
   readonly frame: (bytes: Uint8Array) => void;
   /** Called when the remote end has violated the protocol. */
@@ -222,7 +219,7 @@ export class Connection {
 
   /** L2: lets TLS copy the frames of this turn only as fast as the other end reads them. */
   encryptInPortions(): void {
-    if (this.#socket instanceof TLSSocket) splitNextWrite(this.#socket, TLS_PORTION_BYTES);
+    if (this.#socket instanceof TLSSocket) splitNextWrite(this.#socket, limits.proofPortionBytes);
   }
 
   /** Like `send`, through `answers`. It also returns false if the answer with this id is still on its way (C4). */

@@ -1,13 +1,17 @@
 /** G5: any node serves `genesis.json` and `epochs.json` to a caller that knows their fingerprint. */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { toBase64 } from '../base/base64.ts';
 import { utf8 } from '../base/bytes.ts';
 import { toJsonFields, JsonError, parseJson } from '../base/json.ts';
+import { limits } from '../base/limits.ts';
 import { failure, success, type Result } from '../base/result.ts';
-import { formatEpochs, parseEpochs } from '../client/epochs.ts';
+import { parseEpochs } from '../client/epochs.ts';
 import type { EpochProof } from '../consensus/model/certificate.ts';
 import type { Epoch } from '../consensus/model/ids.ts';
 import type { EpochHistory, VerifiedEpochs } from '../crypto/epochs.ts';
 import { nativeDigest as digest, bestNativeEd25519 } from '../platform/native-crypto.ts';
+import { encodeEpochProof } from '../wire/epoch-proof.ts';
 import { fingerprintsOf } from '../wire/fingerprint.ts';
 import { formatGenesis, parseGenesis, type Genesis } from '../wire/genesis.ts';
 import { directRequest } from '../platform/internals.ts';
@@ -35,26 +39,51 @@ export function clusterFingerprint(genesis: Genesis, proofs: readonly EpochProof
 /**
  * Returns a function that finds the files for a fingerprint. The files hold only the epochs that the fingerprint
  * covers; the handshake proves later ones (L1).
+ *
+ * L2: it returns them in portions, because a removed client still knows fingerprints. It could ask on many connections,
+ * and read nothing.
  */
 export function servePublicFiles(
   genesis: Genesis,
   epochs: EpochHistory,
-): (fingerprint: string) => Uint8Array | null {
+): (fingerprint: string) => Iterable<Uint8Array> | null {
   let known: readonly string[] = [];
-  let served: { readonly fingerprint: string; readonly bytes: Uint8Array } | null = null;
+  let head: Uint8Array | undefined;
+  const items: Uint8Array[] = [];
+
+  /** The answer is a JSON object with the text of each file. So the quotes of `epochs.json` are escaped. */
+  function* portionsOf(proofs: readonly EpochProof[]): Generator<Uint8Array> {
+    head ??= utf8(
+      `{"genesis":${JSON.stringify(formatGenesis(genesis.document))},"epochs":"{\\"epochs\\":[`,
+    );
+    const portion = [head];
+    let bytes = head.length;
+    for (const [at, proof] of proofs.entries()) {
+      if (bytes >= limits.proofPortionBytes) {
+        yield Buffer.concat(portion.splice(0));
+        bytes = 0;
+      }
+      const item = (items[at] ??= utf8(
+        `${at === 0 ? '' : ','}\\"${toBase64(encodeEpochProof(proof))}\\"`,
+      ));
+      portion.push(item);
+      bytes += item.length;
+    }
+    yield Buffer.concat([...portion, utf8(']}"}')]);
+  }
+
   return (fingerprint) => {
-    if (served?.fingerprint === fingerprint) return served.bytes;
     const proofs = epochs.proofsAfter(0 as Epoch);
     if (known.length <= proofs.length) known = fingerprintsOf(genesis, proofs, digest);
     const epoch = known.indexOf(fingerprint);
-    if (epoch < 0) return null;
-    const files = {
-      genesis: formatGenesis(genesis.document),
-      epochs: formatEpochs(proofs.slice(0, epoch)),
-    };
-    served = { fingerprint, bytes: utf8(JSON.stringify(files)) };
-    return served.bytes;
+    return epoch < 0 ? null : portionsOf(proofs.slice(0, epoch));
   };
+}
+
+/** L2: takes the portions only as fast as the caller reads them. */
+export function sendPublicFiles(portions: Iterable<Uint8Array>, response: ServerResponse): void {
+  response.writeHead(200, { connection: 'close' });
+  Readable.from(portions, { objectMode: false }).pipe(response);
 }
 
 /**

@@ -22,7 +22,7 @@ import { ConnectionAdmission } from './admission.ts';
 import { formatAddress, toListenError, sourceAddressOf, type Address } from './address.ts';
 import { CLOSE_CODES, Connection } from './connection.ts';
 import { handshakeHandlers, sendHandshakeFrames, type HandshakeFactory } from './handshakes.ts';
-import { UNKNOWN_FINGERPRINT_HEADER } from './public-files.ts';
+import { sendPublicFiles, UNKNOWN_FINGERPRINT_HEADER } from './public-files.ts';
 import { resolveListenHost } from './lookup.ts';
 import {
   channelBindingOf,
@@ -54,7 +54,7 @@ export interface LinkServerDeps extends Pick<HandshakeFactory, 'accept' | 'conte
   /** Whether the configuration of this epoch, by default the newest known one, demands encrypted links. */
   readonly isEncrypted: (epoch?: Epoch) => boolean;
   /** G5: returns the genesis and epoch files that have this fingerprint, or null if the fingerprint is unknown. */
-  readonly filesFor?: ((fingerprint: string) => Uint8Array | null) | undefined;
+  readonly filesFor?: ((fingerprint: string) => Iterable<Uint8Array> | null) | undefined;
   /** Whether a disconnected peer last connected from this source address. */
   readonly isPeerMissing: (origin: string) => boolean;
   /** N1: the timestamp that the log has reached, if that is ahead of this node's clock; otherwise null. */
@@ -304,7 +304,7 @@ export class LinkServer {
     const { isEncrypted, tls, filesFor } = this.#deps;
     const mayServe = isTlsWithoutCertificates(socket) || (!isEncrypted() && tls()?.plain !== false);
     const files = mayServe ? filesFor?.(url.slice(1)) : undefined;
-    if (files) return void response.writeHead(200, { connection: 'close' }).end(files);
+    if (files) return sendPublicFiles(files, response);
     if (files === null) response.setHeader(UNKNOWN_FINGERPRINT_HEADER, '1');
     response.writeHead(426, { connection: 'close', upgrade: 'websocket' }).end();
   }
