@@ -5,8 +5,8 @@ import { TangaroaError } from 'tangaroa';
 /** @typedef {import('tangaroa').TangaroaClient} Client */
 /** @typedef {{ readonly name: string, readonly client: Client }} Group */
 
-/** Long enough for a group to elect another leader, and short enough for a user who waits for a page. */
-const CALL = { timeoutMs: 4_000 };
+/** A user waits for the page, so this is short. But a faulty leader could fail shorter calls, and keep its term. */
+const CALL = { timeoutMs: 7_000 };
 const LISTED_MAX = 100;
 
 /** @param {unknown} value */
