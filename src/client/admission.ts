@@ -75,7 +75,10 @@ export interface OutstandingBatch {
   readonly deadlineMs: number;
   readonly sentMs: number;
   readonly answeredBytesBefore: number;
-  /** A longer latency says nothing about the next batch, because one stall or one pause may have caused it. */
+  /**
+   * The most that this batch can raise the expected latency to. Without this bound, one stall would make the client skip
+   * waiting calls as too late (`#inTime`), although the next batch would be answered in time.
+   */
   readonly usualMsMax: number;
   readonly wasWindowSmall: boolean;
   readonly filledWindow: boolean;
@@ -322,7 +325,8 @@ export class AdmissionWindow {
   #nextBase(batch: OutstandingBatch, ms: number, bytes: number): BaseLatency {
     const base = this.#base;
     if (base === null || isLightLoad(bytes, batch) || ms < 0.9 * base.ms) return { ms, bytes };
-    // Clients that share a link take each other's queues for distance, so this rise has a bound.
+    // Under a small window, the delay may be the queue of other clients on the same link. If each took it for its base,
+    // all would raise their targets and windows until calls time out. So the base rises only to a quarter of the timeout.
     const boundMs = batch.wasWindowSmall ? Math.max(base.ms, batch.timeoutMs / 4) : base.ms;
     return { ms: Math.min(ms, boundMs), bytes: batch.wasWindowSmall ? bytes : base.bytes };
   }

@@ -270,7 +270,8 @@ export class QuorumPoller {
       ? new PollAnswerCollector(identity.configuration.voters)
       : new ReadIndexAnswerCollector(leader.current, links);
     const onCounted = verifies ? this.#deps.onCounted : undefined;
-    // A queue may have drained meanwhile. Plain Raft needs the time for the distance, which stays.
+    // The last round's duration extends this round's timeout. After a pause, forget it: its queue may have drained, and a
+    // lost query would wait too long. Plain Raft keeps it, or its short timeout would send distant reads through the log.
     if (verifies && facts.nowMs > this.#previousEndMs + LATENCY_VALID_MS) this.#previousMs = 0;
     const [previousMs, quorumMs] = [this.#previousMs, leader.quorumRoundTripMs];
     this.#send({ polls, answers, round: 1, longPollEndMs, previousMs, quorumMs, onCounted, log });
@@ -385,7 +386,10 @@ export class QuorumPoller {
     else if (openBefore > 0 && open.size === 0) this.#abandon(pollRound);
   }
 
-  /** C5: the first round stays in flight, because a distant voter's answer may lower a bound that a traitor has raised. */
+  /**
+   * C5: asks again, but keeps the first round in flight. A traitor can claim a high prepared index, which the answers must
+   * then have applied (`PollAnswerCollector.bound`). A distant voter's first answer completes a quorum without that claim.
+   */
   #retry(pollRound: QuorumPollRound): void {
     const { options, open } = pollRound;
     const polls = [...open];
