@@ -5,7 +5,6 @@ import { epochsAfter } from '../../scripts/lib/fixtures/handshakes.ts';
 import { limits } from '../../src/base/limits.ts';
 import { formatEpochs } from '../../src/client/epochs.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
-import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import {
   clusterFingerprint,
   sendPublicFiles,
@@ -18,9 +17,9 @@ import { openSocketPair } from './socket-pair.ts';
 
 test('G5: the portions make the files of each fingerprint, and stay small', () => {
   const { genesis } = new FakeCluster();
-  const distinct = epochsAfter({}, {}, {}).proofsAfter(0 as Epoch);
-  const all = Array.from({ length: 400 }, () => distinct).flat();
-  const filesFor = servePublicFiles(genesis, { proofsAfter: () => all } as unknown as EpochHistory);
+  const epochs = epochsAfter(...Array.from({ length: 600 }, () => ({})));
+  const all = epochs.proofsAfter(0 as Epoch);
+  const filesFor = servePublicFiles(genesis, epochs);
   const counts = [2, 0, all.length, 1].map((epoch) => {
     const proofs = all.slice(0, epoch);
     const portions = [...filesFor(clusterFingerprint(genesis, proofs))!];
