@@ -125,3 +125,24 @@ test.for([
     ]);
   }
 });
+
+test('B3: the restore of a backup warns if it tolerates fewer faults, and names the nodes that are left out', async () => {
+  await using stage = await BackupFixture.make(4);
+  await stage.start('old', ['node1', 'node2', 'node3', 'node4']);
+  await stage.do('backup', stage.path('kv'), '--key=admin');
+  const moved = '--address=node1=node1.example:7101';
+  const { code, err } = await stage.run(
+    'restore',
+    stage.path('kv'),
+    '--to',
+    stage.path('one'),
+    moved,
+  );
+  expect(err).toMatch(/^warning: .*f falls from 1 to 0.*leaves out node2, node3 and node4/mu);
+  expect(code).toBe(0);
+  expect(await warningsOf(stage, 'kv', '--nodes=3')).toEqual([
+    expect.stringMatching(/f falls from 1 to 0$/u),
+  ]);
+  expect(await warningsOf(stage, 'kv', moved, '--allow-faults=0')).toEqual([]);
+  expect(await warningsOf(stage, 'kv', ...(await freeAddressFlags(4)))).toEqual([]);
+});

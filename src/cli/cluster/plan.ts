@@ -227,7 +227,7 @@ export function flagsForNewCluster(known = false): readonly Option[] {
   const flags = [
     new Option('--name <name>', "the cluster's name").default('tangaroa'),
     known ? new Option('-n, --nodes <count>', 'number of nodes').argParser(COUNT) : NODE_COUNT_FLAG,
-    new Option('--host <host>', 'host of all nodes that have no --address').default(
+    new Option('--host <host>', 'host of all nodes, unless --address lists them').default(
       DEFAULT_NODE_HOST,
     ),
     new Option('--port <port>', 'port of the first node; the others follow')

@@ -91,6 +91,22 @@ export function refuseWeakerCluster(
   );
 }
 
+/** Warns of voters that tolerate fewer faults than the old ones, unless `--allow-faults` permits that. */
+export function weakerClusterWarnings(
+  { allowFaults, address }: RestoreFlags,
+  old: Configuration,
+  { voters }: Configuration,
+): readonly string[] {
+  const [before, after] = [faultsTolerated(old.voters.length), faultsTolerated(voters.length)];
+  if (after >= Math.min(before, allowFaults ?? before)) return [];
+  const loss = `the new cluster has ${voters.length} of ${old.voters.length} voters, and tolerates fewer faults: f falls from ${before} to ${after}`;
+  if (address === undefined) return [loss];
+  const gone = formatList(old.voters.filter((id) => !voters.includes(id)));
+  return [
+    `${loss}. --address leaves out ${gone}. Unless you intend that, restore into another directory, with the --address of every node`,
+  ];
+}
+
 /** Describes how the new cluster differs from the old one. Standbys are left out, because they get a warning. */
 export function describeRestoreDifferences(
   old: Configuration,
