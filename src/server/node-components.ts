@@ -55,6 +55,8 @@ export interface NodeComponents {
   readonly useClient: (client: OwnClientStatus) => void;
   /** W4, W6: sets whether this node compacts the history and ends leases, for the status report. */
   readonly setMaintains: (maintains: boolean) => void;
+  /** W1: sets whether the etcd port lacks a listed client, for the status report. */
+  readonly setLacksClient: (lacks: boolean) => void;
   readonly tls: NodeTlsOptions;
 }
 
@@ -96,11 +98,13 @@ export async function openNodeComponents(
   let etcd: readonly string[] = [];
   let ownClient: OwnClientStatus | null = null;
   let maintainsEtcd: boolean | null = null;
+  let lacksEtcdClient = false;
   const status = (): ProcessStatus => ({
     release: RELEASE,
     ...(etcd.length === 0 ? {} : { etcd }),
     ...(ownClient === null ? {} : { ownClient }),
     ...(maintainsEtcd === null ? {} : { maintainsEtcd }),
+    ...(lacksEtcdClient ? { lacksEtcdClient } : {}),
     ...(disk.use === null ? {} : { disk: disk.use }),
     ...(watchdog.stall === null ? {} : { diskStall: watchdog.stall }),
     ...(links.clocks.late.length === 0 ? {} : { lateClocks: links.clocks.late }),
@@ -108,6 +112,7 @@ export async function openNodeComponents(
   const serveAt = (addresses: readonly string[]): void => void (etcd = addresses);
   const useClient = (client: OwnClientStatus): void => void (ownClient = client);
   const setMaintains = (maintains: boolean): void => void (maintainsEtcd = maintains);
+  const setLacksClient = (lacks: boolean): void => void (lacksEtcdClient = lacks);
   try {
     const { host, progress } = await createHost({
       ...deps,
@@ -136,7 +141,7 @@ export async function openNodeComponents(
     void findLoopbackName(links.address).then((found) => {
       if (found !== null) log('warn', 'loopback-name', `${found.text}: ${found.advice}`);
     });
-    const monitors = { disk, watchdog, progress, serveAt, useClient, setMaintains };
+    const monitors = { disk, watchdog, progress, serveAt, useClient, setMaintains, setLacksClient };
     return { data, epochs, knownEpochs, context, machine, host, links, tls, ...monitors };
   } catch (error) {
     disk.stop();

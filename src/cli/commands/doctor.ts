@@ -4,6 +4,7 @@ import { maxOf } from '../../base/collections.ts';
 import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
 import { findCertificateChainLimit } from '../../network/tls/node-tls.ts';
+import { dryRunStartup } from '../../server/startup/dry-run.ts';
 import { CliError } from '../cli-error.ts';
 import { displayPath } from '../cluster/files.ts';
 import { findNestedDataDirectories } from '../cluster/nested-directories.ts';
@@ -18,6 +19,7 @@ import {
   readNodeForDiagnosis,
   type NodeUnderDiagnosis,
 } from '../doctor/files.ts';
+import { checkEtcdClient } from '../doctor/etcd-client.ts';
 import { warningFinding, type DoctorFinding } from '../doctor/finding.ts';
 import {
   checkDisk,
@@ -61,13 +63,17 @@ async function examine(
     return [unwritableDiskFinding(directory, error), checkOpenFiles()];
   }
   const runs = await isNodeRunning(directory);
-  const [files, ...logTime] = await checkNodeFiles(node);
+  const prediction = await dryRunStartup(directory, node);
+  const [files, ...logTime] = await checkNodeFiles(node, prediction);
+  // This comes before the certificates, whose error for an unusable key would name a temporary copy.
+  const listing = await checkEtcdClient(node, prediction, cli.flags);
   const { finding: certificate, tls, refusal, client } = await checkCertificate(node, options);
   const found = [
     files,
     ...logTime,
     ...(await checkPermissions(node)),
     ...checkNodeSuspended(node),
+    ...listing,
     ...checkSealingKeys(node, cli.flags),
     disk,
     checkOpenFiles(),

@@ -7,7 +7,7 @@ import { formatList, shellQuote } from '../../base/text.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { readOwnClientOptions, whyClientLacksTlsCert } from '../../network/cluster-directory.ts';
-import { dryRunStartup, type StartupDryRunResult } from '../../server/startup/dry-run.ts';
+import type { StartupDryRunResult } from '../../server/startup/dry-run.ts';
 import {
   GENESIS_FILE_NAME,
   readKeysAndGenesis,
@@ -47,8 +47,8 @@ const REBUILD =
 
 export async function checkNodeFiles(
   node: NodeUnderDiagnosis,
+  prediction: StartupDryRunResult,
 ): Promise<readonly [DoctorFinding, ...DoctorFinding[]]> {
-  const prediction = await dryRunStartup(node.directory, node);
   const timeMs = 'timeMs' in prediction ? prediction.timeMs : 0;
   return [await judgeFiles(node, prediction), ...checkLogClockSkew(node, node.self, timeMs)];
 }

@@ -181,7 +181,9 @@ export function describeSnapshotDownload({
 }
 
 /** Explains why a node's etcd API cannot answer (W1); null if it can. */
-export function describeEtcdOutage({ ownClient }: StatusReport): string | null {
+export function describeEtcdOutage({ ownClient, lacksEtcdClient }: StatusReport): string | null {
+  if (lacksEtcdClient === true)
+    return "cannot serve etcd clients, because the cluster does not list its client's key: its log says what to do";
   const { cutOff = null } = ownClient ?? {};
   return cutOff && `cannot serve etcd clients, because other nodes refuse it: "${cutOff}"`;
 }

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { copyDatabase } from '../../backup/stopped-node.ts';
 import { errorText } from '../../base/text.ts';
+import type { Configuration } from '../../consensus/model/configuration.ts';
 import { PathError } from '../../platform/error-code.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
@@ -28,8 +29,8 @@ import { toStartupFailure } from '../node-failure.ts';
 import { openNodeFiles } from './node-files.ts';
 
 export type StartupDryRunResult =
-  /** The node would start. `timeMs` is the timestamp of the last committed entry. */
-  | { readonly type: 'opens'; readonly timeMs: number }
+  /** The node would start. `timeMs` is the timestamp of the last committed entry, and `configuration` the newest one. */
+  | { readonly type: 'opens'; readonly timeMs: number; readonly configuration: Configuration }
   | { readonly type: 'runs' }
   /** The files have damage that the node repairs when it starts, alone or with the help of peers (D6). */
   | { readonly type: 'repairs'; readonly reason: string }
@@ -112,6 +113,6 @@ async function openCopy(copy: string, identity: NodeKeysAndGenesis): Promise<Sta
   }
   if (damage !== null) return { type: 'repairs', reason: damage };
   return own === undefined
-    ? { type: 'opens', timeMs }
+    ? { type: 'opens', timeMs, configuration: files.knownEpochs.configuration }
     : { type: 'needs-machine', name: own, timeMs };
 }

@@ -14,6 +14,7 @@ test.for([
     links: {},
     serveAt: () => undefined,
     setMaintains: () => undefined,
+    setLacksClient: () => undefined,
   } as unknown as Parameters<typeof openEtcdApi>[1];
   const api = await openEtcdApi([{ host: '127.0.0.1', port: 0 }], parts, (_, code) =>
     codes.push(code),
