@@ -95,8 +95,8 @@ export function verifyReceipt(
 ): ReceiptVerdict {
   checkArguments('verifyReceipt', arguments);
   const nowMs = deps.clock?.wallMs();
-  if (demands.maxAgeMs !== undefined && nowMs === undefined)
-    throw notSentError('invalid-argument', 'verifyReceipt: maxAgeMs needs a clock in deps');
+  const problem = whyAgeCannotBeChecked(demands, nowMs);
+  if (problem !== null) throw notSentError('invalid-argument', `verifyReceipt: ${problem}`);
   const parsed = parseReceipt(text);
   if (!parsed.ok) return parsed;
   const { clusterId, receipt } = parsed.value;
@@ -115,6 +115,17 @@ export function verifyReceipt(
   if (unmet !== null) return invalidProofResult(unmet);
   const opened = unsealContent(deps.sealer, content.value);
   return { ok: true, receipt: { ...opened, ...describe(receipt, clusterId, known) } };
+}
+
+/** Every comparison with NaN is false, so a receipt of any age would pass. */
+function whyAgeCannotBeChecked({ maxAgeMs }: ReceiptDemands, nowMs: unknown): string | null {
+  if (maxAgeMs === undefined) return null;
+  if (nowMs === undefined) return 'maxAgeMs needs a clock in deps';
+  if (Number.isNaN(maxAgeMs))
+    return 'demands.maxAgeMs is NaN: pass a number of milliseconds, or Infinity for any age';
+  return Number.isNaN(Number(nowMs))
+    ? 'deps.clock.wallMs() must return milliseconds since 1970: pass the clock { wallMs: Date.now }'
+    : null;
 }
 
 /** R3, points 1 to 3: says what is wrong with a receipt of this cluster, or null. */

@@ -210,6 +210,17 @@ test('R3, 4: it must be about the key that the verifier names, and as recent as 
   );
 });
 
+test('R3, 4: NaN does not turn off the maximum age', () => {
+  expect(() => verify(make(), { maxAgeMs: NaN })).toThrow('demands.maxAgeMs is NaN');
+  expect(reasonOf(make(), { maxAgeMs: Infinity })).toBe('holds');
+  for (const time of [NaN, Date.now]) {
+    const deps = { ...DEPS, clock: { wallMs: () => time as number } };
+    expect(() => verifyReceipt(textOf(make()), genesis, deps, [], { maxAgeMs: 5 })).toThrow(
+      'deps.clock.wallMs() must return',
+    );
+  }
+});
+
 /** Files with which anybody can test another implementation. */
 describe('test vectors', () => {
   const at = (name: string): URL => new URL(`../fixtures/receipts/${name}`, import.meta.url);
