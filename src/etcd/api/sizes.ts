@@ -16,7 +16,10 @@ export interface EtcdServerSizes {
   /** W5: a larger transaction is sent in pieces, because a request needs space for its other fields. */
   readonly commandBytesMax: number;
   readonly pieceBytesMax: number;
-  /** A batch of events ends before the revision in which its previous values exceed this size. */
+  /**
+   * A batch of events ends before the revision in which its previous values exceed this size. Together with a page of
+   * writes, whose keys they repeat, they must stay below the 4 MiB that gRPC clients accept by default.
+   */
   readonly previousBytesMax: number;
   /** W17: watches share the previous values of one revision up to this size, which covers any deletion (W5). */
   readonly revisionPreviousBytesMax: number;
@@ -36,7 +39,7 @@ export const ETCD_SERVER_SIZES: EtcdServerSizes = {
   keysPerHistoryPage: 4_096,
   commandBytesMax: limits.requestBytesMax - 4_096,
   pieceBytesMax: TRANSACTION_PIECE_BYTES_MAX,
-  previousBytesMax: 4_194_304,
+  previousBytesMax: 1_048_576,
   revisionPreviousBytesMax: 16_777_216,
   matchesMax: 262_144,
   outboxBytesMax: 1_048_576,

@@ -25,6 +25,8 @@ export async function readHistoryBatch(
     );
     for (const write of answer.writes) writes.push(write);
     const { next, revision: newest } = answer;
+    // A revision of several pages is sent alone, because further ones could push it over a client's limit.
+    if (at.place > 0 && next?.revision !== from) return { ...upTo(from + 1, writes), newest };
     if (next === null) return { writes, to: Math.max(from, newest + 1), newest };
     if (next.revision > from) return { ...upTo(next.revision, writes), newest };
     at = next;

@@ -7,7 +7,7 @@ export type PreviousValuesByWrite = ReadonlyMap<KeyWrite, KeyWrite>;
 
 export interface PreviousValuesOfBatch {
   readonly previous: PreviousValuesByWrite;
-  /** The revision before which the batch must end; Infinity if all values were read. */
+  /** The revision before which the batch must end; Infinity if all values fit. */
   readonly to: number;
   /** Writes of the revision before `to` whose previous values are too large to hold at once. */
   readonly unread: ReadonlySet<KeyWrite>;
@@ -39,7 +39,10 @@ export async function* withPreviousValues(
   }
 }
 
-/** W17: reads as many previous values as a batch may hold. The first revision may hold more, because it must be sent. */
+/**
+ * W17: reads as many previous values as a batch may hold. The first revision may hold more, because it must be sent. It
+ * then ends the batch (W12).
+ */
 export async function readPreviousValues(
   view: RevisionView,
   wanted: Iterable<KeyWrite>,
@@ -50,16 +53,18 @@ export async function readPreviousValues(
   const whole = { previous, to: Infinity, unread: new Set<KeyWrite>() };
   if (replacing.length === 0) return whole;
   let bytes = 0;
+  let to = Infinity;
   for await (const [write, found] of withPreviousValues(view, replacing)) {
     const { revision } = write;
     const isFirst = revision === writes[0]?.revision;
     bytes += found?.value?.length ?? 0;
-    if (!isFirst && bytes > view.sizes.previousBytesMax) return { ...whole, to: revision };
+    if (bytes > view.sizes.previousBytesMax) to = Math.min(to, isFirst ? revision + 1 : revision);
+    if (revision >= to) break;
     if (isFirst && bytes > view.sizes.revisionPreviousBytesMax) {
       const unread = new Set(replacing.slice(replacing.indexOf(write)));
       return { previous, to: revision + 1, unread };
     }
     if (found !== undefined) previous.set(write, found);
   }
-  return whole;
+  return { ...whole, to };
 }
