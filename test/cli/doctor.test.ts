@@ -15,6 +15,8 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { formatHint } from '../../src/base/hint.ts';
+import { ensureEtcdNodeCert } from '../../src/network/certificates/self-signed.ts';
+import { generateTlsKeyPair, issueCertificate } from '../../src/network/certificates/x509.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { checkNodeSuspended, type NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
@@ -77,6 +79,33 @@ async function doctor(...args: readonly string[]): Promise<Examined> {
 
 /** The disk of the host that runs the test may be slow. */
 const ANY_DISK = { disk: expect.any(String) as string };
+
+test.for([2000, 2200])(
+  'W14: a pinned certificate that an earlier release made in %i is named, and kept',
+  { tags: 'long' },
+  async (year) => {
+    await init('c', '--encrypted', '--service=etcd');
+    const ensure = () => ensureEtcdNodeCert(path.join(cwd, 'c/node1'), 'node1', '127.0.0.1');
+    await ensure();
+    expect((await doctor('c/node1')).found).not.toHaveProperty('etcd certificate');
+
+    const { key, publicKey } = generateTlsKeyPair();
+    const fields = {
+      subject: 'node1',
+      hosts: ['127.0.0.1'],
+      uri: 'tangaroa:node:node1',
+      publicKey,
+    };
+    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.UTC(year, 5));
+    const certificate = await issueCertificate({ ...fields, type: 'end', days: 7_300 }, { key });
+    clock.mockRestore();
+    writeFileSync(path.join(cwd, 'c/node1/tls/etcd.pem'), certificate + key);
+    expect(await ensure()).toMatchObject({ certificate });
+    expect((await doctor('c/node1')).found['etcd certificate']).toMatch(
+      new RegExp(`^warning: .*etcd.crt is valid only from ${year}-`, 'u'),
+    );
+  },
+);
 
 test.each([[[]], [['--tls']]])('a healthy node passes all checks (%j)', async (flags) => {
   await init('c', ...flags);

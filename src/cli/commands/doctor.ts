@@ -19,6 +19,7 @@ import {
   readNodeForDiagnosis,
   type NodeUnderDiagnosis,
 } from '../doctor/files.ts';
+import { checkEtcdCertificate } from '../doctor/etcd-certificate.ts';
 import { checkEtcdClient } from '../doctor/etcd-client.ts';
 import { warningFinding, type DoctorFinding } from '../doctor/finding.ts';
 import {
@@ -79,6 +80,7 @@ async function examine(
     checkOpenFiles(),
     checkSignatureLibrary(),
     certificate,
+    ...(await checkEtcdCertificate(node)),
     ...(await checkPorts(node, cli.flags, options, runs)),
   ];
   const limit = findCertificateChainLimit(tls, known.configuration.encrypted);

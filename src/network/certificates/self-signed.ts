@@ -18,7 +18,6 @@ import { subjectAltNamesOf, stripTrailingDot } from '../tls/owner.ts';
 import { readCertificateAndKey, writePem } from './files.ts';
 import type { CertificateAndKey } from './x509.ts';
 
-const DAYS = 20 * 365;
 const CLIENT_URI = /^tangaroa:client:([0-9a-f]{128})$/u;
 
 /**
@@ -78,6 +77,15 @@ export async function ensureEtcdClientCert(
   return file;
 }
 
+export function etcdNodeCertFiles(directory: string): Readonly<Record<'own' | 'pinned', string>> {
+  return { own: join(directory, 'tls', 'etcd.pem'), pinned: join(directory, 'tls', 'etcd.crt') };
+}
+
+/** Null if the file is missing or damaged. @throws TlsError */
+export async function readEtcdNodeCert(directory: string): Promise<X509Certificate | null> {
+  return parseCertificate(await readCertificateAndKey(etcdNodeCertFiles(directory).own));
+}
+
 /**
  * Returns a node's certificate for the etcd API, and those of `listenHosts` that it lacks. A new one names all hosts. One
  * that names the listed `host` is never replaced, because programs have pinned it. @throws TlsError
@@ -88,7 +96,7 @@ export async function ensureEtcdNodeCert(
   host: string,
   listenHosts: readonly string[] = [],
 ): Promise<CertificateAndKey & { readonly missingHosts: readonly string[] }> {
-  const file = join(directory, 'tls', 'etcd.pem');
+  const { own: file, pinned } = etcdNodeCertFiles(directory);
   let holder = await readCertificateAndKey(file);
   if (!namesHost(holder, host)) {
     holder = await selfSigned(
@@ -99,7 +107,7 @@ export async function ensureEtcdNodeCert(
     await makeDirectories(dirname(file), 0o700);
     await writePem(file, holder.certificate, holder.key);
   }
-  await writePem(join(directory, 'tls', 'etcd.crt'), holder.certificate);
+  await writePem(pinned, holder.certificate);
   return { ...holder, missingHosts: listenHosts.filter((each) => !namesHost(holder, each)) };
 }
 
@@ -132,7 +140,8 @@ async function selfSigned(
     hosts,
     publicKey,
     uri: uriOf(createPublicKey(publicKey)),
-    days: DAYS,
-  };
+    // These certificates are never renewed, so dates from a wrong clock would make them permanently unusable.
+    days: 'always',
+  } as const;
   return { certificate: await issueCertificate({ type: 'end', ...template }, { key }), key };
 }

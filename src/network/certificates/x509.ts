@@ -47,6 +47,8 @@ const OID = {
 } as const;
 
 const URI_NAME_TYPE = 6;
+/** RFC 5280, 4.1.2.5: the end of a certificate that does not expire. */
+const NO_EXPIRY_MS = Date.UTC(9999, 11, 31, 23, 59, 59);
 
 /** A certificate and its secret key, each in PEM. */
 export interface CertificateAndKey {
@@ -63,7 +65,8 @@ export interface CertificateRequestFields {
 
 /** The fields of a new certificate, which never expires later than its issuer. */
 export interface CertificateTemplate extends CertificateRequestFields {
-  readonly days: number;
+  /** `always` is from 1970 to 9999, whatever the clock says. */
+  readonly days: number | 'always';
   readonly uri: string;
   /** An intermediate authority can only certify its own hosts. */
   readonly type: 'root' | 'intermediate' | 'end';
@@ -91,9 +94,12 @@ export async function issueCertificate(
     issuer: issuer?.subject ?? subject,
     extensions: extensionsOf(template, issuer && keyIdOf(issuer)),
   });
-  const endMs = Date.now() + template.days * DAY_MS;
+  const [startMs, endMs] =
+    template.days === 'always'
+      ? [0, NO_EXPIRY_MS]
+      : [Date.now() - CERTIFICATE_BACKDATE_MS, Date.now() + template.days * DAY_MS];
   const issuerEndMs = issuer?.notAfter.value.getTime() ?? Infinity;
-  certificate.notBefore = timeOf(Date.now() - CERTIFICATE_BACKDATE_MS);
+  certificate.notBefore = timeOf(startMs);
   certificate.notAfter = timeOf(Math.min(endMs, issuerEndMs));
   await certificate.subjectPublicKeyInfo.importKey(await publicKeyOf(template.publicKey));
   await certificate.sign(await secretKeyOf(signer.key), HASH);

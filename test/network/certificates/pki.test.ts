@@ -42,7 +42,10 @@ import {
   parseCertificateRequest,
   type CertificateAndKey,
 } from '../../../src/network/certificates/x509.ts';
-import { ensureEtcdNodeCert } from '../../../src/network/certificates/self-signed.ts';
+import {
+  ensureEtcdClientCert,
+  ensureEtcdNodeCert,
+} from '../../../src/network/certificates/self-signed.ts';
 import { readCredentials } from '../../../src/network/tls/credentials.ts';
 import { subjectAltNamesOf } from '../../../src/network/tls/owner.ts';
 import { pemToDer, derToPem } from '../../../src/network/tls/pem.ts';
@@ -309,3 +312,13 @@ it.each(['kv1.example', 'kv1.example.', 'KV1.example', '10.0.0.1', '::1'])(
     expect(await ensureEtcdNodeCert(directory, 'n1', host)).toEqual(first);
   },
 );
+
+it('W14: the dates of pinned certificates do not depend on the clock', async () => {
+  const { certificate } = await ensureEtcdNodeCert(directory, 'n1', 'kv1.example');
+  await mkdir(join(directory, 'clients'), { recursive: true });
+  const ofClient = await readFile(await ensureEtcdClientCert(directory, 'a', new Uint8Array(32)));
+  for (const pem of [certificate, ofClient]) {
+    const { validFrom, validTo } = new X509Certificate(pem);
+    expect([validFrom, validTo]).toEqual(['Jan  1 00:00:00 1970 GMT', 'Dec 31 23:59:59 9999 GMT']);
+  }
+});
