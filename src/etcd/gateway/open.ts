@@ -14,6 +14,7 @@ import {
   type NodeClientOptions,
 } from '../../network/client-transport.ts';
 import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
+import { whyEtcdApiCannotRun } from '../../platform/code-generation.ts';
 import { RELEASE_BANNER } from '../../platform/release.ts';
 import type { Logger } from '../../replica/ports.ts';
 import type { Genesis } from '../../wire/genesis.ts';
@@ -83,6 +84,8 @@ export async function openGateway(
   log('info', 'starting', `the gateway starts: ${RELEASE_BANNER}`);
   checkCluster(options.genesis);
   const addresses = parseLoopbackAddresses(listen);
+  const obstacle = whyEtcdApiCannotRun();
+  if (obstacle !== null) throw new ListenError('listen-failed', listen.join(', '), obstacle);
   const tls = createClientTlsReloader(await readTls(), readTls, nodeClientDeps, log);
   const client = new TangaroaClient(options, tls.deps);
   const publicKey = tls.deps.ed25519.publicKey(options.secretKey);
