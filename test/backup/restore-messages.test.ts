@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import { appendFileSync, cpSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, cpSync, renameSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { restore } from '../../src/library/index.ts';
 import { BackupFixture, COUNTER_MACHINE, freeAddressFlags } from './backup-fixture.ts';
@@ -65,6 +65,12 @@ test("G3: a signer's file counts only if it has the key that the source lists", 
   await stage.do('change', 'set', '--administrators=2', '--key=admin');
   await stage.do('backup', stage.path('kv'), '--key=admin');
   expect(await warningsOf(stage, 'kv')).toEqual([]);
+
+  chmodSync(stage.path('old/clients/second.key'), 0o644);
+  const unusable = (await warningsOf(stage, 'kv')).join();
+  expect(unusable).toMatch(/second\.key: .*chmod 600/u);
+  expect(unusable).not.toContain('does not have the key');
+  chmodSync(stage.path('old/clients/second.key'), 0o600);
 
   const [request, change] = [stage.path('second.json'), stage.path('change.json')];
   writeFileSync(request, await stage.do('join', stage.path('fresh'), '--client=second'));

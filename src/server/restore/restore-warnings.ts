@@ -16,7 +16,12 @@ import {
   ROOT_KEY_FILE,
 } from '../../network/certificates/files.ts';
 import { readEpochsFileLeniently } from '../../storage/epochs-file.ts';
-import { clientKeyFile, KeyFileError, SEALING_DIRECTORY } from '../../storage/key-files.ts';
+import {
+  clientKeyFile,
+  KeyFileError,
+  readKeyFile,
+  SEALING_DIRECTORY,
+} from '../../storage/key-files.ts';
 import { readSealingKeyFiles } from '../../storage/sealing-files.ts';
 import { NEWEST_FORMAT_RELEASE, NEWEST_FORMAT_VERSION } from '../../wire/service.ts';
 import { clientsKeptByRestore, findOwnerOfKey, type ChangedClientId } from './old-cluster.ts';
@@ -245,6 +250,20 @@ function sealingWarnings(restore: PlannedRestore): readonly string[] {
   );
 }
 
+/** A sentence on the file of a signer whose key was not found; empty if there is no file. */
+async function whyKeyFileIsUnfit({ secrets }: PlannedRestore, name: string): Promise<string> {
+  if (secrets === null) return '';
+  try {
+    await readKeyFile(clientKeyFile(secrets, name), 'client');
+    return ` The file of ${name} does not have the key that the source lists.`;
+  } catch (error) {
+    if (!(error instanceof KeyFileError)) throw error;
+    return error.code === 'key-missing'
+      ? ''
+      : ` The file of ${name} cannot be used (${error.message}).`;
+  }
+}
+
 /** G3: a restore needs one administrator, but each later change needs as many as before. */
 async function signerWarnings(restore: PlannedRestore): Promise<readonly string[]> {
   const { next, otherKeys } = restore;
@@ -252,14 +271,10 @@ async function signerWarnings(restore: PlannedRestore): Promise<readonly string[
   const names = signersOf(next).map(({ name }) => name);
   const present = [...otherKeys, ...(await signersWithKeys(restore, next))];
   const absent = names.filter((name) => !present.includes(name));
-  const unfit = absent.filter((name) => hasKeyFileOf(restore, name));
-  const reason =
-    unfit.length === 0
-      ? ''
-      : ` The file of ${formatList(unfit)} does not have the key that the source lists.`;
+  const reasons = await Promise.all(absent.map((name) => whyKeyFileIsUnfit(restore, name)));
   return warnIf(
     names.length - absent.length < next.administrators,
-    `${next.administrators} administrators must sign each change, and no key of ${formatList(absent)} is here.${reason} If too many are lost, nobody can ever change the new cluster: then restore with --client NAME:admin for each lost key`,
+    `${next.administrators} administrators must sign each change, and no key of ${formatList(absent)} is here.${reasons.join('')} If too many are lost, nobody can ever change the new cluster: then restore with --client NAME:admin for each lost key`,
   );
 }
 
