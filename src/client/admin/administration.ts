@@ -1,7 +1,7 @@
 /** The calls of a client that change the configuration. */
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { checkArguments, withCallerStack } from '../errors.ts';
-import type { CallOptions } from '../ports.ts';
+import type { CallOptions, ClientDeps } from '../ports.ts';
 import type {
   Reconfigurer,
   ChangeOptions,
@@ -10,17 +10,22 @@ import type {
 } from './reconfigurer.ts';
 import type { Edit } from './edit.ts';
 import type { ChangeTexts, SignedChange } from './signed-change.ts';
+import { warnIfUnread } from './unread-steps.ts';
 
 export class AdminClient {
   readonly #changes: Reconfigurer;
+  readonly #deps: ClientDeps;
 
-  protected constructor(changes: Reconfigurer) {
+  protected constructor(changes: Reconfigurer, deps: ClientDeps) {
+    this.#deps = deps;
     this.#changes = changes;
   }
 
   /**
    * Changes voters or clients (G3), and yields each step: the change is in force, joining nodes catch up, everything is
    * done. The change continues even if the caller stops iterating. Requires the key of an administrator.
+   *
+   * Nothing is sent until the loop begins, so `await` alone changes nothing, and causes the warning `TANGAROA_NO_LOOP`.
    *
    * If the change lists the key of a removed client again, the process gets a warning with the code
    * `TANGAROA_REMOVED_KEY`. A browser shows it in its console.
@@ -31,7 +36,7 @@ export class AdminClient {
    */
   change(edit: Edit, options: ChangeOptions = {}): AsyncIterableIterator<ChangeStep> {
     checkArguments('change', arguments);
-    return this.#changes.change(edit, options);
+    return warnIfUnread('change', this.#changes.change(edit, options), this.#deps);
   }
 
   /**
@@ -53,7 +58,7 @@ export class AdminClient {
    */
   followChange(options: CallOptions = {}): AsyncIterableIterator<ChangeStep> {
     checkArguments('followChange', arguments);
-    return this.#changes.follow(options);
+    return warnIfUnread('followChange', this.#changes.follow(options), this.#deps);
   }
 
   /**
@@ -91,7 +96,7 @@ export class AdminClient {
   }
 
   /**
-   * Sends a change that enough administrators have signed, and yields its steps.
+   * Sends a change that enough administrators have signed, and yields its steps. Nothing is sent until the loop begins.
    *
    * @example
    * for await (const step of client.submitChange(signed.text)) console.log(step.type);
@@ -101,6 +106,6 @@ export class AdminClient {
     options: SubmitChangeOptions = {},
   ): AsyncIterableIterator<ChangeStep> {
     checkArguments('submitChange', arguments);
-    return this.#changes.submit(texts, options);
+    return warnIfUnread('submitChange', this.#changes.submit(texts, options), this.#deps);
   }
 }

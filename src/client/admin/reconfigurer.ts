@@ -33,6 +33,7 @@ import {
   type SignedChange,
 } from './signed-change.ts';
 import { fetchAllStatuses, buildClusterView, statusTimeoutMs } from '../status.ts';
+import { unknownSettingWarnings } from './unknown-settings.ts';
 
 export type ChangeStep =
   /**
@@ -111,6 +112,7 @@ export class Reconfigurer {
 
   async *change(edit: Edit, options: ChangeOptions = {}): AsyncGenerator<ChangeStep, void> {
     const until = this.#until(options);
+    this.#warnOfUnknownSettings(edit);
     const next = await this.#apply(edit, options, until);
     this.#warnOf(next);
     yield* this.#steps(this.#begunBy(next), until);
@@ -138,6 +140,7 @@ export class Reconfigurer {
   }
 
   async prepare(edit: Edit, options: ChangeOptions = {}): Promise<SignedChange> {
+    this.#warnOfUnknownSettings(edit);
     return this.#describe(this.#applyEdit(await this.newest(options), edit, options));
   }
 
@@ -210,6 +213,11 @@ export class Reconfigurer {
     return Array.from({ length: configuration.epoch + 1 }, (_, epoch) =>
       configurationOf(epoch as Epoch),
     );
+  }
+
+  #warnOfUnknownSettings(edit: Edit): void {
+    for (const text of unknownSettingWarnings(edit, this.#deps.identity.configuration))
+      this.#deps.warn?.('TANGAROA_UNKNOWN_SETTING', text);
   }
 
   /** Every way to propose, read, sign or make a change calls this once. */
