@@ -12,8 +12,42 @@ export type { Progress } from '../server/progress.ts';
 export type { MemoryStore } from '../storage/memory-storage.ts';
 export { startTestCluster } from './test-cluster.ts';
 export type { TestCluster, TestClusterOptions } from './test-cluster.ts';
+export type { ResultCode } from '../machine/error-result.ts';
 export { Rejected } from '../machine/api.ts';
-export type { Context, Machine, Reader, Row, Store } from '../machine/api.ts';
-export type { Budget, RawContext, RawMachine, RawQueryContext } from '../machine/raw.ts';
-export type { AttackScript, ScriptNode } from './attack-script.ts';
+export type {
+  Context,
+  Machine,
+  Reader,
+  Row,
+  Store,
+  Result as MachineResult,
+} from '../machine/api.ts';
+export type {
+  Budget,
+  RawContext,
+  RawMachine,
+  RawQueryContext,
+  KeyRange,
+  RawStore,
+  RawStoreReader,
+  RecordSize,
+  RequestingClient,
+  SerializeFunction,
+} from '../machine/raw.ts';
+export type {
+  AttackScript,
+  ScriptNode,
+  Message as ScriptMessage,
+  ReceivedMessage as ScriptReceivedMessage,
+  Reply as ScriptReply,
+} from './attack-script.ts';
+export type { ChangedClientId } from '../server/restore/old-cluster.ts';
+export type { Logger } from '../replica/ports.ts';
+export type { CoreLogLevel as LogLevel } from '../consensus/core.ts';
+export type { LocalNodeStatus } from '../replica/clients/status.ts';
+export type { NodeTlsOptions } from '../network/tls/node-tls.ts';
+export type { TlsErrorCode, TlsFiles } from '../network/tls/credentials.ts';
+export type { DiskErrorCode } from '../storage/disk-error.ts';
+export { DiskError } from '../storage/disk-error.ts';
+export { TlsError } from '../network/tls/credentials.ts';
 export * from '../client/index.ts';

@@ -55,7 +55,7 @@ export interface Context {
   };
 }
 
-type Result<T> = T | Promise<T>;
+export type Result<T> = T | Promise<T>;
 
 export interface Machine {
   /**

@@ -169,8 +169,11 @@ const CLASSES: Readonly<Record<string, Call>> = {
   transport: library.webSocketTransport(webSocket as never) as Call,
 };
 
-/** State machines throw `Rejected`, with any content. With valid arguments, `startTestCluster` would start clusters. */
-const ELSEWHERE = ['Rejected', 'startTestCluster'];
+/**
+ * State machines throw `Rejected`, with any content. With valid arguments, `startTestCluster` would start clusters.
+ * Programs only catch `DiskError` and `TlsError`.
+ */
+const ELSEWHERE = ['Rejected', 'startTestCluster', 'DiskError', 'TlsError'];
 
 /** Programs pass these to `map`, which adds arguments. */
 const FOR_MAP = ['formatRevision', 'parseRevision', 'keyText'];
@@ -234,7 +237,8 @@ const isOurs = (error: unknown): boolean =>
   error === null ||
   error instanceof library.TangaroaError ||
   error instanceof library.KeyFileError ||
-  ['DiskError', 'BackupError'].includes((error as Error).name);
+  error instanceof library.DiskError ||
+  (error as Error).name === 'BackupError';
 
 test('the list below has every exported function, class and method', () => {
   expect(Object.keys(RIGHT).sort()).toEqual(Object.keys(CALLS).sort());
