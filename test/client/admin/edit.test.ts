@@ -245,3 +245,8 @@ test('S4: a voter for which the capacity has no largest request needs nodes of 0
   };
   expect([gatedWith(6_000_000), gatedWith(7_000_000)]).toEqual([['capacity'], []]);
 });
+
+test('`encrypted: null` from JavaScript keeps the encryption', () => {
+  const edit = { type: 'set', deadAfterMs: 600_000, encrypted: null } as unknown as Edit;
+  expect(after(edit, { ...PRESENT, encrypted: true }).encrypted).toBe(true);
+});
