@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -43,30 +44,23 @@ async function firstEffect(comparisons: readonly Comparison[]): Promise<readonly
 describe.each(Object.entries(TABLE) as [Kind, readonly Row[]][])('M1, C12: %s', (kind, rows) => {
   for (const { exchanges, checked, free } of rows)
     for (const [name, options] of Object.entries(exchanges))
-      test(
-        `${options.to} receives: ${name}`,
-        { tags: options.isLong ? ['long'] : [] },
-        async () => {
-          const trial = await trialOf(kind, options);
-          const { kind: signed, ...values } = trial.statement;
-          const fields = Object.keys(values);
-          expect(signed).toBe(kind);
-          expect(fields.filter((field) => !(field in free)).sort()).toEqual(checked.toSorted());
-          for (const control of trial.controls)
-            expect(
-              await firstEffect([control]),
-              'the honest exchange has an effect',
-            ).not.toBeNull();
+      test(`${options.to} receives: ${name}`, async () => {
+        const trial = await trialOf(kind, options);
+        const { kind: signed, ...values } = trial.statement;
+        const fields = Object.keys(values);
+        expect(signed).toBe(kind);
+        expect(fields.filter((field) => !(field in free)).sort()).toEqual(checked.toSorted());
+        for (const control of trial.controls)
+          expect(await firstEffect([control]), 'the honest exchange has an effect').not.toBeNull();
 
-          const ofFields = fields.map((field) => [field, trial.withField(field)] as const);
-          for (const [column, comparisons] of [...ofFields, ...trial.variations]) {
-            expect(comparisons.length, `attempts to change ${column}`).toBeGreaterThan(0);
-            const effect = await firstEffect(comparisons);
-            if (column in free) expect.soft(effect, `${column} is listed as free`).not.toBeNull();
-            else expect.soft(effect?.[0], `with a changed ${column}`).toEqual(effect?.[1]);
-          }
-        },
-      );
+        const ofFields = fields.map((field) => [field, trial.withField(field)] as const);
+        for (const [column, comparisons] of [...ofFields, ...trial.variations]) {
+          expect(comparisons.length, `attempts to change ${column}`).toBeGreaterThan(0);
+          const effect = await firstEffect(comparisons);
+          if (column in free) expect.soft(effect, `${column} is listed as free`).not.toBeNull();
+          else expect.soft(effect?.[0], `with a changed ${column}`).toEqual(effect?.[1]);
+        }
+      });
 });
 
 describe('the table', () => {

@@ -1,4 +1,8 @@
-/** B5: tests the reports of an audit about unchanged and damaged directories. */
+/**
+ * B5: tests the reports of an audit about unchanged and damaged directories.
+ *
+ * @module-tag long
+ */
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

@@ -1,4 +1,8 @@
-/** B2, B3: any keys and values survive a snapshot, a backup, a restore, an export and an import. */
+/**
+ * B2, B3: any keys and values survive a snapshot, a backup, a restore, an export and an import.
+ *
+ * @module-tag long
+ */
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
@@ -68,6 +72,4 @@ async function roundTrip(seed: number): Promise<void> {
 }
 
 for (const seed of valueSeeds(6))
-  test(`a round trip (TANGAROA_VALUE_SEEDS=${seed})`, { tags: seed === 1 ? [] : ['long'] }, () =>
-    roundTrip(seed),
-  );
+  test(`a round trip (TANGAROA_VALUE_SEEDS=${seed})`, () => roundTrip(seed));

@@ -1,4 +1,8 @@
-/** B2: tests damaged, interrupted and foreign backups, and other things that `backup` and `restore` refuse. */
+/**
+ * B2: tests damaged, interrupted and foreign backups, and other things that `backup` and `restore` refuse.
+ *
+ * @module-tag long
+ */
 import {
   cpSync,
   mkdirSync,

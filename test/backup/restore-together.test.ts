@@ -1,4 +1,8 @@
-/** B3: tests the checks of `restore`, with parties that make mistakes or lie. */
+/**
+ * B3: tests the checks of `restore`, with parties that make mistakes or lie.
+ *
+ * @module-tag long
+ */
 import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { readSealingKeyFiles } from '../../src/storage/sealing-files.ts';

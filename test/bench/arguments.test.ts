@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { describe, expect, test } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';

@@ -1,4 +1,8 @@
-/** Uses real idle processes to test which exits count as failures, and that no process is left behind. */
+/**
+ * Uses real idle processes to test which exits count as failures, and that no process is left behind.
+ *
+ * @module-tag long
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** Tests the driver of CometBFT with nodes that announce the blocks of the test. */
+/**
+ * Tests the driver of CometBFT with nodes that announce the blocks of the test.
+ *
+ * @module-tag long
+ */
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { afterEach, expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** Tests that the delay proxy changes nothing but the timing. */
+/**
+ * Tests that the delay proxy changes nothing but the timing.
+ *
+ * @module-tag long
+ */
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test, vi } from 'vitest';
 import { openDelayProxy } from '../../bench/cluster/delay-proxy.ts';

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 import { parseEtcdSyncCount } from '../../bench/load/drivers/etcd.ts';
 

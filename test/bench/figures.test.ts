@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 import { computeFigures } from '../../bench/figures/figures.ts';
 import { summarizeLatency } from '../../scripts/lib/figures/statistics.ts';

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test } from 'vitest';
 import { formatNumber, formatRange, formatTick } from '../../scripts/lib/text/format.ts';
 import { formatTable } from '../../scripts/lib/text/table.ts';

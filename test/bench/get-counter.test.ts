@@ -1,4 +1,8 @@
-/** The benchmark notices gets that are repeated, and gets that go through the log. */
+/**
+ * The benchmark notices gets that are repeated, and gets that go through the log.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { figureOfRound } from '../../bench/figures/figures.ts';
 import { GetCounter } from '../../bench/load/drivers/get-counter.ts';

@@ -1,4 +1,8 @@
-/** Tests the benchmark's gRPC client against Node's own HTTP/2 server. */
+/**
+ * Tests the benchmark's gRPC client against Node's own HTTP/2 server.
+ *
+ * @module-tag long
+ */
 import { randomBytes } from 'node:crypto';
 import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import { afterEach, expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** Tests the loops with clients that answer on command. It checks counts, never times. */
+/**
+ * Tests the loops with clients that answer on command. It checks counts, never times.
+ *
+ * @module-tag long
+ */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { FIGURE_KINDS } from '../../bench/figures/figures.ts';

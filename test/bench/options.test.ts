@@ -1,4 +1,8 @@
-/** Tests every option against every report: the report refuses it, or it changes what is measured. */
+/**
+ * Tests every option against every report: the report refuses it, or it changes what is measured.
+ *
+ * @module-tag long
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { spawn } from 'node:child_process';
 import { constants, getPriority } from 'node:os';
 import process from 'node:process';

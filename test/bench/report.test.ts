@@ -1,4 +1,8 @@
-/** Tests that pages and texts show every result, and escape everything that could run. */
+/**
+ * Tests that pages and texts show every result, and escape everything that could run.
+ *
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { tmpdir } from 'node:os';
 import { expect, test } from 'vitest';
 import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';

@@ -1,4 +1,8 @@
-/** Runs the whole benchmark on the smallest clusters, for fractions of a second. */
+/**
+ * Runs the whole benchmark on the smallest clusters, for fractions of a second.
+ *
+ * @module-tag long
+ */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +24,6 @@ import { once } from '../support/wait.ts';
 
 const MAIN = fileURLToPath(new URL('../../scripts/bench.mjs', import.meta.url));
 const SMALL = ['--seconds', '0.3', '--warm-up', '0.01', '--rounds', '1', '--minutes', '5'];
-const LONG = { tags: 'long' };
 let directory = '';
 
 beforeEach(() => {
@@ -31,7 +34,7 @@ afterEach(() => rmSync(directory, { recursive: true, force: true }));
 const bench = (args: readonly string[], env = process.env) =>
   promisify(execFile)(process.execPath, [MAIN, ...args], { env });
 
-test('the benchmark finds that Tangaroa syncs more often than plain Raft', LONG, async () => {
+test('the benchmark finds that Tangaroa syncs more often than plain Raft', async () => {
   const [json, csv] = ['result.json', 'result.csv'].map((name) => join(directory, name)) as [
     string,
     string,
@@ -67,7 +70,7 @@ async function interruptAt(line: string, args: readonly string[]) {
   return (await running.catch((error: unknown) => error)) as { code: number; stdout: string };
 }
 
-test('an interrupted run reports its finished rounds', LONG, async () => {
+test('an interrupted run reports its finished rounds', async () => {
   const json = join(directory, 'result.json');
   const args = [
     '--subjects=raft:1',
@@ -87,55 +90,51 @@ test('an interrupted run reports its finished rounds', LONG, async () => {
   });
 });
 
-test(
-  '--cluster loads a running cluster, and leaves only its own data, also after Ctrl-C',
-  LONG,
-  async () => {
-    await using cluster = await RealCluster.make(4, [
-      '--client=writer:writer',
-      '--client=bench:writer:tangaroa-bench/',
-    ]);
-    await cluster.start();
-    await using client = await cluster.client('writer');
-    // The benchmark gets only the key that is limited to its prefix.
-    const keys = join(cluster.directory, 'clients');
-    for (const file of readdirSync(keys)) if (file !== 'bench.key') rmSync(join(keys, file));
-    await client.put('bench/200/0', 'mine');
-    const contents = async () => (await client.scanPage()).items.map((item) => item.text());
-    const [data, json] = ['data.jsonl', 'result.json'].map((name) => join(directory, name)) as [
-      string,
-      string,
-    ];
-    writeFileSync(data, '{"key":"bench/200/0","value":"imported"}\n');
-    const args = [
-      '--cluster',
-      cluster.directory,
-      '--in-flight=300',
-      '--reads=50',
-      '--keys=600',
-      '--warm-up=0.01',
-    ];
+test('--cluster loads a running cluster, and leaves only its own data, also after Ctrl-C', async () => {
+  await using cluster = await RealCluster.make(4, [
+    '--client=writer:writer',
+    '--client=bench:writer:tangaroa-bench/',
+  ]);
+  await cluster.start();
+  await using client = await cluster.client('writer');
+  // The benchmark gets only the key that is limited to its prefix.
+  const keys = join(cluster.directory, 'clients');
+  for (const file of readdirSync(keys)) if (file !== 'bench.key') rmSync(join(keys, file));
+  await client.put('bench/200/0', 'mine');
+  const contents = async () => (await client.scanPage()).items.map((item) => item.text());
+  const [data, json] = ['data.jsonl', 'result.json'].map((name) => join(directory, name)) as [
+    string,
+    string,
+  ];
+  writeFileSync(data, '{"key":"bench/200/0","value":"imported"}\n');
+  const args = [
+    '--cluster',
+    cluster.directory,
+    '--in-flight=300',
+    '--reads=50',
+    '--keys=600',
+    '--warm-up=0.01',
+  ];
 
-    await bench([...args, '--seconds=0.3', '--rounds=1', '--data', data, '--json', json]);
-    const { rows, failures } = readBenchResult(json);
-    expect(failures).toEqual([]);
-    expect(rows.map(({ figures }) => [figures['syncs']!.median > 0, figures['cpuUs']])).toEqual([
-      [true, undefined],
-      [true, undefined],
-    ]);
-    expect(await contents()).toEqual(['mine']);
+  await bench([...args, '--seconds=0.3', '--rounds=1', '--data', data, '--json', json]);
+  const { rows, failures } = readBenchResult(json);
+  expect(failures).toEqual([]);
+  expect(rows.map(({ figures }) => [figures['syncs']!.median > 0, figures['cpuUs']])).toEqual([
+    [true, undefined],
+    [true, undefined],
+  ]);
+  expect(await contents()).toEqual(['mine']);
 
-    await expect(bench([...args, '--subjects=raft:3'])).rejects.toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining('but --cluster names tangaroa:4') as string,
-    });
+  await expect(bench([...args, '--subjects=raft:3'])).rejects.toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('but --cluster names tangaroa:4') as string,
+  });
 
-    expect((await interruptAt('in flight', [...args, '--seconds=60'])).code).toBe(130);
-    expect(await contents()).toEqual(['mine']);
-  },
-);
+  expect((await interruptAt('in flight', [...args, '--seconds=60'])).code).toBe(130);
+  expect(await contents()).toEqual(['mine']);
+});
 
-test('Ctrl-C ends the measurement of a link', LONG, async () => {
+test('Ctrl-C ends the measurement of a link', async () => {
   const running = bench(['wan', '--delay=1000ms', '--subjects=raft:3', '--directory', directory]);
   await expect
     .poll(() => readdirSync(directory, { recursive: true }).join(), { timeout: 60_000 })
@@ -145,27 +144,23 @@ test('Ctrl-C ends the measurement of a link', LONG, async () => {
   await expect(running).rejects.toMatchObject({ code: 130 });
 });
 
-test(
-  'a closed pipe loses no result, and a failed run keeps the file that it is compared with',
-  LONG,
-  async () => {
-    const json = join(directory, 'result.json');
-    const args = [...SMALL, '--in-flight=1', '--json', json];
-    const running = bench([...args, '--subjects=raft:1']);
-    for (const stream of [running.child.stdout, running.child.stderr]) stream!.destroy();
-    await running;
-    const failing = bench([...args, '--subjects=etcd:1', '--compare', json], {
-      ...process.env,
-      PATH: '',
-    });
-    await expect(failing).rejects.toMatchObject({ code: 1 });
-    expect([json, `${json}.incomplete`].map((file) => readBenchResult(file).rows.length)).toEqual([
-      1, 0,
-    ]);
-  },
-);
+test('a closed pipe loses no result, and a failed run keeps the file that it is compared with', async () => {
+  const json = join(directory, 'result.json');
+  const args = [...SMALL, '--in-flight=1', '--json', json];
+  const running = bench([...args, '--subjects=raft:1']);
+  for (const stream of [running.child.stdout, running.child.stderr]) stream!.destroy();
+  await running;
+  const failing = bench([...args, '--subjects=etcd:1', '--compare', json], {
+    ...process.env,
+    PATH: '',
+  });
+  await expect(failing).rejects.toMatchObject({ code: 1 });
+  expect([json, `${json}.incomplete`].map((file) => readBenchResult(file).rows.length)).toEqual([
+    1, 0,
+  ]);
+});
 
-test('the report builds runs the nodes of the other clone', LONG, async () => {
+test('the report builds runs the nodes of the other clone', async () => {
   const args = ['builds', ...SMALL, '--subjects=before:1,tangaroa:1', '--in-flight=1'];
   const { stdout } = await bench([...args, '--before', fileURLToPath(REPOSITORY_URL)]);
   expect(stdout).toContain('compared with the other build');
@@ -181,35 +176,31 @@ test('the report builds runs the nodes of the other clone', LONG, async () => {
   });
 });
 
-test(
-  'the benchmark measures puts in a closed and an open loop, and can make the page later',
-  LONG,
-  async () => {
-    const json = join(directory, 'result.json');
-    const small = [...SMALL, '--subjects', 'tangaroa:1', '--directory', directory];
-    const { stdout } = await bench([...small, '--in-flight=1', '--rates=50', '--json', json]);
-    expect(stdout).toContain('put 200 B, 1 in flight');
-    // Nothing of the cluster remains.
-    expect(readdirSync(directory)).toEqual(['result.json']);
+test('the benchmark measures puts in a closed and an open loop, and can make the page later', async () => {
+  const json = join(directory, 'result.json');
+  const small = [...SMALL, '--subjects', 'tangaroa:1', '--directory', directory];
+  const { stdout } = await bench([...small, '--in-flight=1', '--rates=50', '--json', json]);
+  expect(stdout).toContain('put 200 B, 1 in flight');
+  // Nothing of the cluster remains.
+  expect(readdirSync(directory)).toEqual(['result.json']);
 
-    const result = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
-    expect(result.failures).toEqual([]);
-    expect(result.rows.map(({ workload }) => workload.id)).toContain('put-200-open-50');
-    for (const { figures } of result.rows) {
-      expect(figures['perSecond']?.median).toBeGreaterThan(0);
-      expect(figures['syncs']?.median).toBeGreaterThan(0);
-      if (hasCapability('the figures on I/O in /proc'))
-        expect(figures['rssMib']?.median).toBeGreaterThan(10);
-    }
+  const result = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
+  expect(result.failures).toEqual([]);
+  expect(result.rows.map(({ workload }) => workload.id)).toContain('put-200-open-50');
+  for (const { figures } of result.rows) {
+    expect(figures['perSecond']?.median).toBeGreaterThan(0);
+    expect(figures['syncs']?.median).toBeGreaterThan(0);
+    if (hasCapability('the figures on I/O in /proc'))
+      expect(figures['rssMib']?.median).toBeGreaterThan(10);
+  }
 
-    const html = join(directory, 'page.html');
-    const again = await bench(['--from', json, '--compare', json, '--html', html]);
-    expect(again.stdout).toContain('Beside the earlier run');
-    expect(readFileSync(html, 'utf8')).toMatch(/^<!doctype html>/u);
-  },
-);
+  const html = join(directory, 'page.html');
+  const again = await bench(['--from', json, '--compare', json, '--html', html]);
+  expect(again.stdout).toContain('Beside the earlier run');
+  expect(readFileSync(html, 'utf8')).toMatch(/^<!doctype html>/u);
+});
 
-test('the programs of the ablation serve puts', LONG, async () => {
+test('the programs of the ablation serve puts', async () => {
   const json = join(directory, 'result.json');
   const steps = ['--subjects=broadcast:4,phases:4', '--in-flight=1', '--directory', directory];
   await bench(['ablation', ...SMALL, ...steps, '--json', json]);
@@ -218,13 +209,13 @@ test('the programs of the ablation serve puts', LONG, async () => {
   expect(rows.map(({ subject }) => subject.id)).toEqual(['broadcast:4', 'phases:4']);
 });
 
-test('a step with Raft’s core outlasts the first snapshot', LONG, async () => {
+test('a step with Raft’s core outlasts the first snapshot', async () => {
   const large = ['--in-flight=16', '--value-bytes=262144', '--seconds=6', '--warm-up=0.01'];
   const { stdout } = await bench(['ablation', '--subjects=chain:4', '--rounds=1', ...large]);
   expect(stdout).toContain('+ hash chain: up to');
 });
 
-test('one cluster is measured with and without watches', LONG, async () => {
+test('one cluster is measured with and without watches', async () => {
   const json = join(directory, 'result.json');
   await bench(['watches', ...SMALL, '--directory', directory, '--json', json]);
   const { rows, failures } = JSON.parse(readFileSync(json, 'utf8')) as BenchResult;
@@ -232,7 +223,7 @@ test('one cluster is measured with and without watches', LONG, async () => {
   expect(rows.map(({ subject }) => subject.id)).toEqual(['tangaroa:4', 'quiet-watches:4']);
 });
 
-test('over links with a delay, no put is faster than the delays of its path', LONG, async () => {
+test('over links with a delay, no put is faster than the delays of its path', async () => {
   const json = join(directory, 'result.json');
   const far = ['--delay=20ms', '--subjects=raft:3', '--in-flight=1', '--directory', directory];
   await bench(['wan', ...SMALL, ...far, '--json', json]);
@@ -242,28 +233,24 @@ test('over links with a delay, no put is faster than the delays of its path', LO
   expect(rows[0]?.figures['p50Ms']?.min).toBeGreaterThanOrEqual(4 * 19);
 });
 
-test(
-  'if a cluster cannot start, the command reports it, and ends with exit code 1',
-  LONG,
-  async () => {
-    // Without a PATH, etcd cannot be found.
-    const env = { ...process.env, PATH: '' };
-    const args = [...SMALL, '--subjects=etcd:1', '--in-flight=1', '--directory', directory];
-    await expect(bench(args, env)).rejects.toMatchObject({
-      code: 1,
-      stdout: expect.stringMatching(/FAILED in round 1.*could not be started/u) as string,
-    });
-  },
-);
+test('if a cluster cannot start, the command reports it, and ends with exit code 1', async () => {
+  // Without a PATH, etcd cannot be found.
+  const env = { ...process.env, PATH: '' };
+  const args = [...SMALL, '--subjects=etcd:1', '--in-flight=1', '--directory', directory];
+  await expect(bench(args, env)).rejects.toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/FAILED in round 1.*could not be started/u) as string,
+  });
+});
 
-test('wrong arguments end the command with exit code 2 before anything starts', LONG, async () => {
+test('wrong arguments end the command with exit code 2 before anything starts', async () => {
   await expect(bench(['overhead', '--subjects=paxos:3'])).rejects.toMatchObject({
     code: 2,
     stderr: expect.stringContaining("'paxos:3' is not a subject") as string,
   });
 });
 
-describe('the module that each node preloads', LONG, () => {
+describe('the module that each node preloads', () => {
   const IDLE = new URL('../fixtures/bench/idle.mjs', import.meta.url);
   const children = new ProcessSupervisor(new AbortController().signal);
 

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { expect, test, vi } from 'vitest';
 import { LoadGenerator } from '../../bench/load/process.ts';
 import {

@@ -1,4 +1,8 @@
-/** Runs the real order of windows and the real statistics on simulated machines whose speed drifts. */
+/**
+ * Runs the real order of windows and the real statistics on simulated machines whose speed drifts.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import type { BenchRunContext, BenchSubject } from '../../bench/contract.ts';

@@ -1,4 +1,8 @@
-/** Tests `tangaroa member`, `client`, `leader`, `change` and `join`, on a cluster of fake nodes. */
+/**
+ * Tests `tangaroa member`, `client`, `leader`, `change` and `join`, on a cluster of fake nodes.
+ *
+ * @module-tag long
+ */
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { writeKeyFile } from '../../src/storage/key-files.ts';

@@ -1,4 +1,8 @@
-/** Tests `doctor` with real nodes, and with peers that lie about the time. */
+/**
+ * Tests `doctor` with real nodes, and with peers that lie about the time.
+ *
+ * @module-tag long
+ */
 import { createServer } from 'node:net';
 import {
   chmodSync,
@@ -82,7 +86,6 @@ const ANY_DISK = { disk: expect.any(String) as string };
 
 test.for([2000, 2200])(
   'W14: a pinned certificate that an earlier release made in %i is named, and kept',
-  { tags: 'long' },
   async (year) => {
     await init('c', '--encrypted', '--service=etcd');
     const ensure = () => ensureEtcdNodeCert(path.join(cwd, 'c/node1'), 'node1', '127.0.0.1');
@@ -179,39 +182,35 @@ test('doctor finds expired and missing certificates of another authority', async
   expect(others).toMatch(/^warning +etcd client +no certificate .*c\/node1\/clients\/node1.pem/mu);
 });
 
-test(
-  'doctor finds a clock that differs from most others, and invalid files',
-  { tags: 'long' },
-  async () => {
-    await init('c');
-    const servers = ports.slice(1).map((port, at) => {
-      const server = new WebSocketServer({ host: '127.0.0.1', port });
-      server.on('headers', (headers) =>
-        headers.push(`Date: ${new Date(Date.now() - 3_600_000).toUTCString()}`),
-      );
-      server.on('connection', (socket) =>
-        socket.once('message', () => {
-          const id = `node${at + 2}` as NodeId;
-          const nonce = 'ab'.repeat(32);
-          socket.send(encodeHandshake({ kind: 'challenge', id, nonce, epoch: 0 as Epoch }));
-        }),
-      );
-      return server;
-    });
-    const { code, found } = await doctor('c/node1');
-    for (const server of servers) server.close();
-    expect(code).toBe(8);
-    expect(found['clock']).toMatch(/^fault: node1's clock is 60 min ahead of those of node2/u);
-    expect(found['peer node2']).toMatch(/^warning: .* does not reach this node/u);
+test('doctor finds a clock that differs from most others, and invalid files', async () => {
+  await init('c');
+  const servers = ports.slice(1).map((port, at) => {
+    const server = new WebSocketServer({ host: '127.0.0.1', port });
+    server.on('headers', (headers) =>
+      headers.push(`Date: ${new Date(Date.now() - 3_600_000).toUTCString()}`),
+    );
+    server.on('connection', (socket) =>
+      socket.once('message', () => {
+        const id = `node${at + 2}` as NodeId;
+        const nonce = 'ab'.repeat(32);
+        socket.send(encodeHandshake({ kind: 'challenge', id, nonce, epoch: 0 as Epoch }));
+      }),
+    );
+    return server;
+  });
+  const { code, found } = await doctor('c/node1');
+  for (const server of servers) server.close();
+  expect(code).toBe(8);
+  expect(found['clock']).toMatch(/^fault: node1's clock is 60 min ahead of those of node2/u);
+  expect(found['peer node2']).toMatch(/^warning: .* does not reach this node/u);
 
-    const genesis = path.join(cwd, 'c/node1/genesis.json');
-    writeFileSync(genesis, readFileSync(genesis, 'utf8').slice(0, 99));
-    const whole = await run(['doctor', 'c'], { cwd });
-    expect(whole).toMatchObject({ code: 8, err: expect.stringContaining('<node id>') as string });
-    const damaged = await run(['doctor', 'c/node1'], { cwd });
-    expect(damaged).toMatchObject({ code: 9, err: expect.stringContaining('genesis') as string });
-  },
-);
+  const genesis = path.join(cwd, 'c/node1/genesis.json');
+  writeFileSync(genesis, readFileSync(genesis, 'utf8').slice(0, 99));
+  const whole = await run(['doctor', 'c'], { cwd });
+  expect(whole).toMatchObject({ code: 8, err: expect.stringContaining('<node id>') as string });
+  const damaged = await run(['doctor', 'c/node1'], { cwd });
+  expect(damaged).toMatchObject({ code: 9, err: expect.stringContaining('genesis') as string });
+});
 
 /** All files with their content, except those that LevelDB writes when it checks a lock. */
 function filesOf(name: string): readonly (readonly [string, string])[] {
@@ -279,20 +278,16 @@ test('doctor checks the ports that the flags of start name', async () => {
   expect(taken.found['address']).toBe(`fault: ${listen} is taken by another process`);
 });
 
-test(
-  'doctor checks a node according to the newest configuration that it knows',
-  { tags: 'long' },
-  async () => {
-    await init('c');
-    await start('c/node1', 'c/node2', 'c/node3', 'c/node4');
-    const flags = ['--cluster', path.join(cwd, 'c'), '--timeout', '1m'];
-    expect(await run(['member', 'rotate-key', 'node3', ...flags])).toMatchObject({ code: 0 });
-    await nodes[2]?.stop();
-    const { code, found } = await doctor('c/node3');
-    expect(found).toMatchObject({ files: 'ok', 'peer node1': 'ok' });
-    expect(code).toBe(0);
-  },
-);
+test('doctor checks a node according to the newest configuration that it knows', async () => {
+  await init('c');
+  await start('c/node1', 'c/node2', 'c/node3', 'c/node4');
+  const flags = ['--cluster', path.join(cwd, 'c'), '--timeout', '1m'];
+  expect(await run(['member', 'rotate-key', 'node3', ...flags])).toMatchObject({ code: 0 });
+  await nodes[2]?.stop();
+  const { code, found } = await doctor('c/node3');
+  expect(found).toMatchObject({ files: 'ok', 'peer node1': 'ok' });
+  expect(code).toBe(0);
+});
 
 test('G10: a node that lost its vote because of evidence says which node replaced it', () => {
   const known = { configuration: { suspended: ['n3'] }, replacementOf: () => 'n5' };

@@ -1,4 +1,8 @@
-/** Tests that the last line of an export says whether the export is a consistent snapshot. */
+/**
+ * Tests that the last line of an export says whether the export is a consistent snapshot.
+ *
+ * @module-tag long
+ */
 import { writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { ExportConsistency } from '../../src/cli/output/export-consistency.ts';

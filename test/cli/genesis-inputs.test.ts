@@ -1,6 +1,8 @@
 /**
  * Tests creating a cluster from the requests of several parties, and `join --from`, with parties that make mistakes or
  * lie.
+ *
+ * @module-tag long
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';

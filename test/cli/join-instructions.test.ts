@@ -1,6 +1,8 @@
 /**
  * Tests certificates for nodes and clients that join a cluster with TLS: `join` asks for them, and `member add` and
  * `client add` issue them.
+ *
+ * @module-tag long
  */
 import { X509Certificate } from 'node:crypto';
 import {

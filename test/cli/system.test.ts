@@ -1,4 +1,8 @@
-/** Tests conditions that need a separate process: a full disk, and a deleted directory. */
+/**
+ * Tests conditions that need a separate process: a full disk, and a deleted directory.
+ *
+ * @module-tag long
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,8 @@
-/** One liar changes nothing. `npm run fuzz -- client-answers gateway-answers` searches for longer. */
+/**
+ * One liar changes nothing. `npm run fuzz -- client-answers gateway-answers` searches for longer.
+ *
+ * @module-tag long
+ */
 import { expect, test, vi } from 'vitest';
 import { ANSWER_TARGETS } from '../../scripts/fuzz/answers/targets.ts';
 import { runInput } from '../../scripts/fuzz/engine.ts';
@@ -21,7 +25,7 @@ async function search(target: FuzzTarget, runs: number, wanted = ''): Promise<vo
 for (const target of ANSWER_TARGETS) {
   test(`${target.name}: one liar changes nothing`, () => search(target, 1));
 
-  test(`negative control: ${target.name} finds trust in one voter`, { tags: 'long' }, async () => {
+  test(`negative control: ${target.name} finds trust in one voter`, async () => {
     vi.spyOn(PollAnswerCollector.prototype, 'faults', 'get').mockReturnValue(0);
     // A lie can also make a call fail, but that would not show that answers are compared.
     await expect(search(target, 16, 'a false')).rejects.toThrow('a false');

@@ -1,4 +1,8 @@
-/** M1, D5: one member sends generated messages. Mutants show that these tests notice a missing check. */
+/**
+ * M1, D5: one member sends generated messages. Mutants show that these tests notice a missing check.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { containerSizes } from '../../scripts/fuzz/messages/containers.ts';
 import { runEpisode } from '../../scripts/fuzz/messages/episode.ts';
@@ -33,22 +37,18 @@ test.for([7, 8, 9])(
   },
 );
 
-test(
-  'M1: every kind reaches a node, and does no harm in any setting',
-  { tags: 'long' },
-  async () => {
-    const settings = Object.keys(SETTINGS) as SettingName[];
-    const missing = new Set(ALL_KINDS);
-    // Some kinds matter only in rare situations, so the search goes on until they have occurred.
-    for (let seed = 0; seed < settings.length || (missing.size > 0 && seed < 50); seed++) {
-      const reached = await runEpisode({ seed, setting: settings[seed % settings.length]! });
-      for (const kind of reached.keys()) missing.delete(kind);
-    }
-    expect([...missing]).toEqual([]);
-  },
-);
+test('M1: every kind reaches a node, and does no harm in any setting', async () => {
+  const settings = Object.keys(SETTINGS) as SettingName[];
+  const missing = new Set(ALL_KINDS);
+  // Some kinds matter only in rare situations, so the search goes on until they have occurred.
+  for (let seed = 0; seed < settings.length || (missing.size > 0 && seed < 50); seed++) {
+    const reached = await runEpisode({ seed, setting: settings[seed % settings.length]! });
+    for (const kind of reached.keys()) missing.delete(kind);
+  }
+  expect([...missing]).toEqual([]);
+});
 
-test('G8: a removed voter reaches nodes, and does no harm', { tags: 'long' }, async () => {
+test('G8: a removed voter reaches nodes, and does no harm', async () => {
   const setting = 'removed voter';
   const { world } = await makeCluster(SETTINGS[setting], 0, new Random(1));
   await startCluster(world, SETTINGS[setting]);
@@ -57,7 +57,7 @@ test('G8: a removed voter reaches nodes, and does no harm', { tags: 'long' }, as
   expect((await runEpisode({ seed: 9, setting })).size).toBeGreaterThan(0);
 });
 
-test('D5: no container grows with a flood', { tags: 'long' }, async () => {
+test('D5: no container grows with a flood', async () => {
   const reached = await runEpisode({ seed: 1, setting: 'standby', floods: 'leader' });
   expect(reached.size).toBeGreaterThan(0);
 });

@@ -1,4 +1,8 @@
-/** Calls of several exchanges agree with a model. `npm run fuzz -- node-pages gateway-pages` searches for longer. */
+/**
+ * Calls of several exchanges agree with a model. `npm run fuzz -- node-pages gateway-pages` searches for longer.
+ *
+ * @module-tag long
+ */
 import { expect, test, vi } from 'vitest';
 import { runInput } from '../../scripts/fuzz/engine.ts';
 import { LIBRARY_BOUNDARIES } from '../../scripts/fuzz/pages/library.ts';
@@ -41,7 +45,7 @@ test('W10, W11, W12: etcd calls and watches are right across each kind of bounda
 test('C9: scans and watches of the library are right across each kind of boundary', () =>
   search([library], 1, LIBRARY_BOUNDARIES));
 
-test('W19: one liar changes no list of a gateway', { tags: 'long' }, () => search([gateway], 200));
+test('W19: one liar changes no list of a gateway', () => search([gateway], 200));
 
 test.for([
   [
@@ -73,11 +77,7 @@ test.for([
     library,
     () => vi.spyOn(PollAnswerCollector.prototype, 'faults', 'get').mockReturnValue(0),
   ],
-] as const)(
-  'negative control: the model reports %s',
-  { tags: 'long' },
-  async ([fault, target, harm]) => {
-    harm();
-    await expect(search([target], RUNS_MAX)).rejects.toThrow(fault);
-  },
-);
+] as const)('negative control: the model reports %s', async ([fault, target, harm]) => {
+  harm();
+  await expect(search([target], RUNS_MAX)).rejects.toThrow(fault);
+});

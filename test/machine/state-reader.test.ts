@@ -66,7 +66,7 @@ const ASKED: Readonly<Record<string, (context: RawQueryContext) => unknown>> = {
 };
 
 test.each(Object.keys(ASKED))(
-  'a query for %s sees one state, whenever the next one is written',
+  'W9: a query for %s sees one state, whenever the next one is written',
   async (name) => {
     const states = await twoStates();
     const seen = new Set<string>();

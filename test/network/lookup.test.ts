@@ -1,4 +1,8 @@
-/** `test/faulty-network` has the tests with name servers. */
+/**
+ * `test/faulty-network` has the tests with name servers.
+ *
+ * @module-tag long
+ */
 import dns from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test, vi } from 'vitest';

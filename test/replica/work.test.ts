@@ -1,4 +1,8 @@
-/** L2: tests how much a peer can make a node check in one turn of the event loop, and in a second. */
+/**
+ * L2: tests how much a peer can make a node check in one turn of the event loop, and in a second.
+ *
+ * @module-tag long
+ */
 import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Entry } from '../../src/consensus/model/entry.ts';

@@ -1,4 +1,8 @@
-/** Tests users' state machines on real nodes, in memory and with data directories. */
+/**
+ * Tests users' state machines on real nodes, in memory and with data directories.
+ *
+ * @module-tag long
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { fromUtf8 } from '../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';

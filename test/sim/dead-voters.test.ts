@@ -1,4 +1,8 @@
-/** G9: tests which voters count as dead, based on the links of the hosts, and which standby replaces one. */
+/**
+ * G9: tests which voters count as dead, based on the links of the hosts, and which standby replaces one.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import type { ConfigurationChanger } from '../../scripts/sim/simulator/changes/next-change.ts';
 import { addNodeAsStandby } from '../../scripts/sim/simulator/changes/next-node-change.ts';

@@ -1,4 +1,8 @@
-/** Progress seeds pass, and each of their checkers reports a real harm. */
+/**
+ * Progress seeds pass, and each of their checkers reports a real harm.
+ *
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';

@@ -1,4 +1,8 @@
-/** D6: what a start makes of a torn or damaged journal does not depend on the values in it. */
+/**
+ * D6: what a start makes of a torn or damaged journal does not depend on the values in it.
+ *
+ * @module-tag long
+ */
 import fs from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,8 @@
-/** A second user of a data directory is refused, and must leave the directory and its lock as they are. */
+/**
+ * A second user of a data directory is refused, and must leave the directory and its lock as they are.
+ *
+ * @module-tag long
+ */
 import { execFileSync } from 'node:child_process';
 import { rmSync, symlinkSync } from 'node:fs';
 import { join, relative } from 'node:path';

@@ -2,6 +2,8 @@
  * D6, D8: a damaged or full disk never gets worse by what the node does. Each seed damages files of a real node, and
  * ends its next starts by a kill or a full disk. The start after that must end like one without these faults, and lose
  * nothing that the damage has spared. `TANGAROA_DISK_SEEDS=300` runs more seeds.
+ *
+ * @module-tag long
  */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
@@ -21,8 +23,6 @@ import { PRIVATE_MOUNTS, skipWithout, type Skip } from '../support/capabilities.
 import { sized } from '../support/size.ts';
 
 const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? sized(12, 30));
-/** These have both faults, with a node of Tangaroa. */
-const SHORT_SEEDS = [7, 8];
 const FAULTY_START = fileURLToPath(
   new URL('../fixtures/storage/faulty-start.mjs', import.meta.url),
 );
@@ -268,7 +268,4 @@ async function runSeed(seed: number, skip: Skip): Promise<void> {
   fs.rmSync(disk, { recursive: true });
 }
 
-for (let seed = 1; seed <= SEEDS; seed++)
-  test(`seed ${seed}`, { tags: SHORT_SEEDS.includes(seed) ? [] : ['long'] }, ({ skip }) =>
-    runSeed(seed, skip),
-  );
+for (let seed = 1; seed <= SEEDS; seed++) test(`seed ${seed}`, ({ skip }) => runSeed(seed, skip));

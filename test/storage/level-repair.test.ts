@@ -1,4 +1,8 @@
-/** D6: what the check of LevelDB's files finds, and what a repair recovers. `disk-faults.test.ts` tests whole starts. */
+/**
+ * D6: what the check of LevelDB's files finds, and what a repair recovers. `disk-faults.test.ts` tests whole starts.
+ *
+ * @module-tag long
+ */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';

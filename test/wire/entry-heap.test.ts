@@ -1,4 +1,8 @@
-/** D5: compares the heap that decoded entries keep with the estimate by which queues are bounded. */
+/**
+ * D5: compares the heap that decoded entries keep with the estimate by which queues are bounded.
+ *
+ * @module-tag long
+ */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';

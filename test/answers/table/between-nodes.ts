@@ -115,7 +115,7 @@ export const BETWEEN_NODES = {
   'forward-change': [
     {
       exchanges: {
-        'a follower forwards a change': { story: story.changePastLeader, to: LEADER, isLong: true },
+        'a follower forwards a change': { story: story.changePastLeader, to: LEADER },
       },
       checked: ['bodyDigest'],
       free: { otherAsker: SELF_AUTHENTICATING, replacedKey: SELF_AUTHENTICATING },
@@ -153,7 +153,6 @@ export const BETWEEN_NODES = {
         'a voter has missed the end of an epoch': {
           story: story.missedChange,
           to: FOLLOWER,
-          isLong: true,
         },
       },
       checked: ['bodyDigest'],
@@ -191,7 +190,6 @@ export const BETWEEN_NODES = {
           story: story.deadVoter,
           to: LEADER,
           needs: ofKind('ready'),
-          isLong: true,
         },
       },
       checked: ['epoch', 'node'],

@@ -11,10 +11,7 @@ import type { Kind, Message } from '../messages.ts';
 import * as story from '../stories.ts';
 import type { Variation } from '../trial.ts';
 
-type RowExchange = (ExchangeOptions | HandshakeOptions) & {
-  /** Only `npm run check` tries an exchange whose story is slow, or whose checks another exchange shares. */
-  readonly isLong?: boolean;
-};
+type RowExchange = ExchangeOptions | HandshakeOptions;
 
 export interface Row<Field extends string = string> {
   readonly exchanges: Readonly<Record<string, RowExchange>>;
@@ -45,7 +42,6 @@ export function gatewayExchanges(to: string): Row['exchanges'] {
       story: story.gatewayAsks(query),
       to,
       query: [`etcd ${query.type}`],
-      isLong: query.type !== 'range' || to !== CLIENT,
     },
   ]);
   return Object.fromEntries(exchanges);

@@ -81,8 +81,8 @@ export const TO_CLIENTS = {
     {
       exchanges: {
         'a get': { story: story.get, to: CLIENT, query: ['all', 'get'] },
-        'a scan': { story: story.scan, to: CLIENT, query: ['scan'], isLong: true },
-        'a poll': { story: story.poll, to: CLIENT, query: ['etcd nothing'], isLong: true },
+        'a scan': { story: story.scan, to: CLIENT, query: ['scan'] },
+        'a poll': { story: story.poll, to: CLIENT, query: ['etcd nothing'] },
         'a waiting poll': { story: story.waitingPoll, to: CLIENT, query: ['awaited'] },
         ...gatewayExchanges(CLIENT),
       },
@@ -112,15 +112,13 @@ export const TO_CLIENTS = {
           story: story.backupInfo,
           to: CLIENT,
           query: ['snapshot'],
-          isLong: true,
         },
         "a backup's part": {
           story: story.backupPart,
           to: CLIENT,
           query: ['snapshot'],
-          isLong: true,
         },
-        evidence: { story: story.evidence, to: CLIENT, query: ['evidence'], isLong: true },
+        evidence: { story: story.evidence, to: CLIENT, query: ['evidence'] },
       },
       checked: ['nonce', 'queryDigest', 'resultDigest'],
       free: {

@@ -1,4 +1,8 @@
-/** W14: tests etcd clients with the certificates of a company, and what the log says about refused ones. */
+/**
+ * W14: tests etcd clients with the certificates of a company, and what the log says about refused ones.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import {
   issueCertFromNodeCa,

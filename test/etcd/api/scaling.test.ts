@@ -1,6 +1,8 @@
 /**
  * W22: work grows with the sum of two counts, never with their product. Each load runs at two sizes, ten times apart.
  * V8 counts the calls of all functions in `src/`, so each comparison and each record read counts, wherever it is made.
+ *
+ * @module-tag long
  */
 import { Session } from 'node:inspector/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -19,7 +21,7 @@ beforeAll(async () => {
 
 afterAll(() => profiler.disconnect());
 
-/** The function calls since the last use. `npm test` runs the build in place of the source. */
+/** The function calls since the last use. `npm run check` runs the build in place of the source. */
 async function takeCallCount(): Promise<number> {
   const { result } = await profiler.post('Profiler.takePreciseCoverage');
   return result

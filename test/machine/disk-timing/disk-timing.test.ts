@@ -1,4 +1,8 @@
-/** A1: results, charges and digests do not depend on when the database answers, or with how many rows. */
+/**
+ * A1: results, charges and digests do not depend on when the database answers, or with how many rows.
+ *
+ * @module-tag long
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
@@ -51,9 +55,8 @@ for (const [name, machine] of Object.entries(MACHINES)) {
   test(`A1: nodes with different disks agree on random commands of a ${name} state machine`, () =>
     checkRandomLogs(machine, 16));
 
-  test(`A1: they agree on many logs of a ${name} state machine`, { tags: 'long' }, () =>
-    checkRandomLogs(machine, sized(40, 200)),
-  );
+  test(`A1: they agree on many logs of a ${name} state machine`, () =>
+    checkRandomLogs(machine, sized(40, 200)));
 
   test.for(EXAMPLES)(`A1: they agree on %s in a ${name} state machine`, async ([, command]) => {
     const log = logOf(command, { program: list('medium/') });
@@ -103,17 +106,13 @@ test('A1: nodes agree on writes that a raw state machine has not awaited', async
   }
 });
 
-test(
-  'A1: logs of 0.6.0 replay as on a node of that release whose LevelDB answered in the order of the calls',
-  { tags: 'long' },
-  async () => {
-    const lines = [];
-    for (let seed = 0; seed < 100; seed++)
-      lines.push(await replay(randomLog(seed), MACHINES.custom, randomDisk(seed)));
-    // 627cba8d computes this digest on LevelDB. If it changes, nodes of different releases diverge.
-    // The charges are left out, because each node uses them only for its own rate limits (L2).
-    expect(sha256(utf8(lines.join().replaceAll(/work [\d.]+/gu, '')))).toBe(
-      '5b6db3b2cd222975c7df0e04da16d4284d784ce925ef29fbe28a4af5bfb0e997',
-    );
-  },
-);
+test('A1: logs of 0.6.0 replay as on a node of that release whose LevelDB answered in the order of the calls', async () => {
+  const lines = [];
+  for (let seed = 0; seed < 100; seed++)
+    lines.push(await replay(randomLog(seed), MACHINES.custom, randomDisk(seed)));
+  // 627cba8d computes this digest on LevelDB. If it changes, nodes of different releases diverge.
+  // The charges are left out, because each node uses them only for its own rate limits (L2).
+  expect(sha256(utf8(lines.join().replaceAll(/work [\d.]+/gu, '')))).toBe(
+    '5b6db3b2cd222975c7df0e04da16d4284d784ce925ef29fbe28a4af5bfb0e997',
+  );
+});

@@ -1,3 +1,4 @@
+/** @module-tag long */
 import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { DASHBOARD_HTML } from '../../../src/monitoring/port/document.ts';

@@ -1,4 +1,8 @@
-/** L2: the limits on connections and pipelined requests stop floods, and spare ordinary callers. */
+/**
+ * L2: the limits on connections and pipelined requests stop floods, and spare ordinary callers.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { skipWithout } from '../../support/capabilities.ts';
@@ -32,36 +36,28 @@ test.for([
   },
 );
 
-test(
-  'L2: a connection that never completes its TLS handshake is closed',
-  { tags: ['long'] },
-  async () => {
-    const held = observeHoldings();
-    const { tcp } = (await openPort('encrypted')).dial('plain');
-    // The header of a record, whose content then arrives slowly.
-    tcp.resume().write(Buffer.from([22, 3, 1, 16, 0]));
-    const timer = setInterval(() => tcp.write('\x01'), 1_000);
-    tcp.once('close', () => clearInterval(timer));
-    await expect.poll(() => tcp.destroyed).toBe(true);
-    await expect.poll(held).toEqual(NOTHING_HELD);
-  },
-);
+test('L2: a connection that never completes its TLS handshake is closed', async () => {
+  const held = observeHoldings();
+  const { tcp } = (await openPort('encrypted')).dial('plain');
+  // The header of a record, whose content then arrives slowly.
+  tcp.resume().write(Buffer.from([22, 3, 1, 16, 0]));
+  const timer = setInterval(() => tcp.write('\x01'), 1_000);
+  tcp.once('close', () => clearInterval(timer));
+  await expect.poll(() => tcp.destroyed).toBe(true);
+  await expect.poll(held).toEqual(NOTHING_HELD);
+});
 
-test(
-  'L2: authenticated connections are limited, and a closed one frees its place',
-  { tags: ['long'] },
-  async () => {
-    const port = await openPort('loopback');
-    const version = http1Request({ path: '/version' });
-    const first = port.dial();
-    await exchange(first, version);
-    for (let at = 1; at < limits.apiConnectionsMax; at++)
-      expect(await exchange(port.dial(), version)).toEqual([200]);
-    expect(await exchange(port.dial(), version)).toEqual([]);
-    first.tcp.resetAndDestroy();
-    await expect.poll(() => exchange(port.dial(), version)).toEqual([200]);
-  },
-);
+test('L2: authenticated connections are limited, and a closed one frees its place', async () => {
+  const port = await openPort('loopback');
+  const version = http1Request({ path: '/version' });
+  const first = port.dial();
+  await exchange(first, version);
+  for (let at = 1; at < limits.apiConnectionsMax; at++)
+    expect(await exchange(port.dial(), version)).toEqual([200]);
+  expect(await exchange(port.dial(), version)).toEqual([]);
+  first.tcp.resetAndDestroy();
+  await expect.poll(() => exchange(port.dial(), version)).toEqual([200]);
+});
 
 test('L2: one address cannot take all event streams', async ({ skip }) => {
   skipWithout(skip, 'loopback addresses besides 127.0.0.1');
@@ -134,7 +130,7 @@ test('probes and monitors without a role may connect any number of times', async
   }
 });
 
-test('a thousand programs behind one address reconnect together', { tags: ['long'] }, async () => {
+test('a thousand programs behind one address reconnect together', async () => {
   const port = await openPort('encrypted');
   for (let round = 0; round < 2; round++) {
     const programs = times(1_000, () => port.dial());

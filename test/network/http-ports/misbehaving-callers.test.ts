@@ -1,4 +1,8 @@
-/** L2, W17: drawn callers misbehave at the HTTP ports, over real sockets. */
+/**
+ * L2, W17: drawn callers misbehave at the HTTP ports, over real sockets.
+ *
+ * @module-tag long
+ */
 import { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
@@ -178,6 +182,4 @@ async function checkPorts(numRuns: number): Promise<void> {
 test('L2: a caller that misbehaves delays no other, and keeps nothing once it has left', () =>
   checkPorts(25));
 
-test('L2: the same holds for many more callers', { tags: ['long'] }, () =>
-  checkPorts(sized(120, 1_000)),
-);
+test('L2: the same holds for many more callers', () => checkPorts(sized(120, 1_000)));

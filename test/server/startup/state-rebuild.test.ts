@@ -1,4 +1,8 @@
-/** D8: a node rebuilds a state that an earlier release has written. */
+/**
+ * D8: a node rebuilds a state that an earlier release has written.
+ *
+ * @module-tag long
+ */
 import { cpSync, existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
@@ -71,22 +75,18 @@ beforeEach(() => {
 });
 afterEach(() => stage[Symbol.asyncDispose]());
 
-test(
-  'D8: the state is rebuilt once after each opening by an earlier release, and the old one is deleted',
-  { tags: 'long' },
-  async () => {
-    for (const isOpened of [false, true, false, true]) {
-      if (isOpened) await openAsEarlierRelease();
-      const { out } = await stage.run('doctor', inNode());
-      const { node, about } = await start();
-      expect([await read('visits'), await read('deleted')]).toEqual(['5', '']);
-      await node.stop();
-      expect(about()).toMatch(isOpened ? /0 of \d+ entries[^]*old one is deleted$/u : /^$/u);
-      expect(out.includes('an earlier release wrote the state')).toBe(isOpened);
-      expect(newStates()).toEqual([]);
-    }
-  },
-);
+test('D8: the state is rebuilt once after each opening by an earlier release, and the old one is deleted', async () => {
+  for (const isOpened of [false, true, false, true]) {
+    if (isOpened) await openAsEarlierRelease();
+    const { out } = await stage.run('doctor', inNode());
+    const { node, about } = await start();
+    expect([await read('visits'), await read('deleted')]).toEqual(['5', '']);
+    await node.stop();
+    expect(about()).toMatch(isOpened ? /0 of \d+ entries[^]*old one is deleted$/u : /^$/u);
+    expect(out.includes('an earlier release wrote the state')).toBe(isOpened);
+    expect(newStates()).toEqual([]);
+  }
+});
 
 test('D8: /readyz shows the progress, and a rebuild starts again after a crash', async () => {
   await openAsEarlierRelease();

@@ -1,4 +1,8 @@
-/** C4, C11: a client gets past a faulty leader even on a slow path, which a rule against overload could take for a queue. */
+/**
+ * C4, C11: a client gets past a faulty leader even on a slow path, which a rule against overload could take for a queue.
+ *
+ * @module-tag long
+ */
 import { describe, expect, test } from 'vitest';
 import type { FrameDelay, FrameHop } from '../timed-cluster.ts';
 import { LoadedCluster, put } from './open-loop.ts';
@@ -56,7 +60,7 @@ async function putUnder(
   return { medianMs: latenciesMs[ended.length >> 1], longestMs: latenciesMs.at(-1) };
 }
 
-test('C11: a busy client that the leader ignores keeps up', { tags: 'long' }, async () => {
+test('C11: a busy client that the leader ignores keeps up', async () => {
   const load = { valueBytes: 3_000, perSecond: 50, ms: 5_000 };
   const { medianMs } = await putUnder(await start(25, 3_000), ignoresClient, load);
   expect(medianMs).toBeLessThan(1_000);
@@ -68,16 +72,12 @@ test('C4: a leader that keeps a queue on the downlink cannot shut a client out',
   expect((await putUnder(await start(), fault)).longestMs).toBeLessThan(10_000);
 });
 
-test(
-  'C4: late status reports that name that leader cost a put at most one more timeout',
-  { tags: 'long' },
-  async () => {
-    const fault: Fault = (hop, leader) =>
-      ignoresClient(hop, leader) + (hop.kind === 'reply' ? 2_100 : 0);
-    const load = { valueBytes: 600, ms: 25_000 };
-    expect((await putUnder(await start(0, 600), fault, load)).longestMs).toBeLessThan(8_000);
-  },
-);
+test('C4: late status reports that name that leader cost a put at most one more timeout', async () => {
+  const fault: Fault = (hop, leader) =>
+    ignoresClient(hop, leader) + (hop.kind === 'reply' ? 2_100 : 0);
+  const load = { valueBytes: 600, ms: 25_000 };
+  expect((await putUnder(await start(0, 600), fault, load)).longestMs).toBeLessThan(8_000);
+});
 
 describe('after the round trip has risen', () => {
   test.each([

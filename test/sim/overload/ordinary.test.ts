@@ -1,4 +1,8 @@
-/** C14: below the capacity, the window fails no call. C5: a healthy cluster keeps reads out of the log. */
+/**
+ * C14: below the capacity, the window fails no call. C5: a healthy cluster keeps reads out of the log.
+ *
+ * @module-tag long
+ */
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { AdmissionWindow } from '../../../src/client/admission.ts';
@@ -40,7 +44,7 @@ async function judge(load: OrdinaryLoad): Promise<boolean> {
 }
 
 describe('C14: a load that succeeds with the window wide open succeeds with the window', () => {
-  test('drawn loads', { tags: 'long', timeout: 1_200_000 }, async () => {
+  test('drawn loads', { timeout: 1_200_000 }, async () => {
     const numRuns = sized(10, 60);
     let succeeded = 0;
     const seeds = fc.noBias(fc.nat());
@@ -57,11 +61,11 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
     ['a cold start in which stalls delay every window', 165_225_292],
     ['a cold start with 2,000 gets', 900_076],
     ['local reads that return to a node during a stall', 900_116],
-  ])('%s', { tags: 'long' }, async (_, seed) => {
+  ])('%s', async (_, seed) => {
     expect(await judge(drawOrdinaryLoad(seed))).toBe(true);
   });
 
-  test('distant local reads with a timeout below two round trips', { tags: 'long' }, async () => {
+  test('distant local reads with a timeout below two round trips', async () => {
     const bursts = { bursts: 28, callsPerBurst: 44, periodMs: 437, valueBytes: 1_000 };
     const load = { ...PLAIN, ...bursts, kind: 'local get', roundTripMs: 542 } as const;
     expect(await judge({ ...load, timeoutMs: 855 })).toBe(true);
@@ -113,7 +117,7 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
         pause: { ms: 895, everyMs: 900 },
       },
     ],
-  ])('%s', { tags: 'long' }, async (_, load) => {
+  ])('%s', async (_, load) => {
     const { failures, reasons } = await runWithWindow({ ...PLAIN, ...load });
     expect([failures.length, reasons.length], failures[0] ?? reasons[0]).toEqual([0, 0]);
   });
@@ -195,7 +199,7 @@ test('C14: a burst of gets in the log does not take one round trip for each requ
   expect(Math.max(...cluster.ended.map((call) => call.endedMs - call.beganMs))).toBeLessThan(1_000);
 });
 
-describe('C14: calls succeed after a change of the network', { tags: 'long' }, () => {
+describe('C14: calls succeed after a change of the network', () => {
   test('rounds of puts whose answers have become slow, but come in time', async () => {
     const cluster = await LoadedCluster.start({ valueBytes: 1 });
     cluster.limit({ distanceMs: 1_200 });

@@ -1,11 +1,13 @@
 /**
- * After the time of a failover, an ordinary program is served as well as before. `npm test` runs the fixed rows and a sample
- * of the pairwise ones. A check of full size runs every combination.
+ * After the time of a failover, an ordinary program is served as well as before. The check runs the fixed rows and
+ * the pairwise ones. A check of full size runs every combination.
+ *
+ * @module-tag long
  */
 import { expect, test, vi } from 'vitest';
 import { InFlightRequests } from '../../../src/client/writes/in-flight.ts';
 import { notSentError } from '../../../src/client/errors.ts';
-import { sampled, sized } from '../../support/size.ts';
+import { sized } from '../../support/size.ts';
 import { runProgram, type ProgramRow } from './program.ts';
 import { ALL_ROWS, findHarms, FIXED_ROWS, PAIRWISE_ROWS } from './table.ts';
 
@@ -20,11 +22,7 @@ async function expectNoHarm([, row]: [string, ProgramRow]): Promise<void> {
   expect(findHarms(row, await runProgram(row))).toEqual([]);
 }
 
-const rows = titled(sized(PAIRWISE_ROWS, ALL_ROWS));
-const sample = sampled(2, rows);
-
-test.for([...titled(FIXED_ROWS), ...sample])('%s', expectNoHarm);
-test.for(rows.filter((row) => !sample.includes(row)))('%s', { tags: 'long' }, expectNoHarm);
+test.for(titled([...FIXED_ROWS, ...sized(PAIRWISE_ROWS, ALL_ROWS)]))('%s', expectNoHarm);
 
 test('the table reports a program whose calls cannot fit their timeout', async () => {
   const row = { ...FIXED_ROWS[0]!, event: 'no event', path: '150 ms', timeoutMs: 100 } as const;
@@ -32,26 +30,22 @@ test('the table reports a program whose calls cannot fit their timeout', async (
   expect(harms).toContainEqual(expect.stringMatching(/^failed calls before/u));
 });
 
-test(
-  'the table reports a client that fails the calls which wait for a failover',
-  { tags: 'long' },
-  async () => {
-    const row = { ...FIXED_ROWS[0]!, event: 'a hung leader', timeoutMs: 30_000 } as const;
-    expect(findHarms(row, await runProgram(row))).toEqual([]);
+test('the table reports a client that fails the calls which wait for a failover', async () => {
+  const row = { ...FIXED_ROWS[0]!, event: 'a hung leader', timeoutMs: 30_000 } as const;
+  expect(findHarms(row, await runProgram(row))).toEqual([]);
 
-    const onAnswer = Reflect.get(InFlightRequests.prototype, 'onAnswer');
-    vi.spyOn(InFlightRequests.prototype, 'onAnswer').mockImplementation(function (
-      this: InFlightRequests,
-      request,
-      ...rest
-    ) {
-      if (request.isRepeated)
-        for (const command of request.commands)
-          command?.caller.reject(notSentError('timeout', 'lost'));
-      onAnswer.call(this, request, ...rest);
-    });
-    expect(findHarms(row, await runProgram(row))).toEqual([
-      expect.stringMatching(/^failed calls overall/u),
-    ]);
-  },
-);
+  const onAnswer = Reflect.get(InFlightRequests.prototype, 'onAnswer');
+  vi.spyOn(InFlightRequests.prototype, 'onAnswer').mockImplementation(function (
+    this: InFlightRequests,
+    request,
+    ...rest
+  ) {
+    if (request.isRepeated)
+      for (const command of request.commands)
+        command?.caller.reject(notSentError('timeout', 'lost'));
+    onAnswer.call(this, request, ...rest);
+  });
+  expect(findHarms(row, await runProgram(row))).toEqual([
+    expect.stringMatching(/^failed calls overall/u),
+  ]);
+});
