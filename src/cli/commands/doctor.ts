@@ -1,6 +1,6 @@
 /** `tangaroa doctor`: finds problems that would keep a node from working, before it starts. */
 import path from 'node:path';
-import { maxOf } from '../../base/collections.ts';
+import { maxOf, pushAll } from '../../base/collections.ts';
 import { formatHint } from '../../base/hint.ts';
 import { parseAddress } from '../../network/address.ts';
 import { findCertificateChainLimit } from '../../network/tls/node-tls.ts';
@@ -20,7 +20,7 @@ import {
   type NodeUnderDiagnosis,
 } from '../doctor/files.ts';
 import { checkEtcdCertificate } from '../doctor/etcd-certificate.ts';
-import { checkEtcdClient } from '../doctor/etcd-client.ts';
+import { checkEtcdClient, readEtcdClientKey } from '../doctor/etcd-client.ts';
 import { warningFinding, type DoctorFinding } from '../doctor/finding.ts';
 import {
   checkDisk,
@@ -67,14 +67,13 @@ async function examine(
   const prediction = await dryRunStartup(directory, node);
   const [files, ...logTime] = await checkNodeFiles(node, prediction);
   // This comes before the certificates, whose error for an unusable key would name a temporary copy.
-  const listing = await checkEtcdClient(node, prediction, cli.flags);
+  const clientKey = await readEtcdClientKey(node, cli.flags);
   const { finding: certificate, tls, refusal, client } = await checkCertificate(node, options);
   const found = [
     files,
     ...logTime,
     ...(await checkPermissions(node)),
     ...checkNodeSuspended(node),
-    ...listing,
     ...checkSealingKeys(node, cli.flags),
     disk,
     checkOpenFiles(),
@@ -88,17 +87,29 @@ async function examine(
   if (client !== null && client.verdict !== 'ok') found.push(client);
   if (node.genesis.document.service === 'etcd' && refusal !== null)
     found.push(warningFinding('etcd client', refusal, 'put its certificate and key there'));
+  const epochs = known.copy();
   if (files.verdict === 'fault')
-    return [
-      ...found,
+    found.push(
       warningFinding('peers', 'not asked', 'the node cannot start until the fault above is fixed'),
-    ];
-  if (certificate.verdict === 'fault')
-    return [...found, warningFinding('peers', 'not asked', 'they would refuse this certificate')];
-  const { listen } = cli.flags;
-  const listed = listen === undefined ? parseAddress(known.addressOf(self) ?? '') : null;
-  const peers = await checkPeers(node, listed ?? parseAddressArgument(listen ?? ''), tls, runs);
-  return [...found, ...peers.filter(({ check }) => check !== logTime[0]?.check)];
+    );
+  else if (certificate.verdict === 'fault')
+    found.push(warningFinding('peers', 'not asked', 'they would refuse this certificate'));
+  else {
+    const { listen } = cli.flags;
+    const listed = listen === undefined ? parseAddress(known.addressOf(self) ?? '') : null;
+    const peers = await checkPeers(
+      node,
+      epochs,
+      listed ?? parseAddressArgument(listen ?? ''),
+      tls,
+      runs,
+    );
+    pushAll(
+      found,
+      peers.filter(({ check }) => check !== logTime[0]?.check),
+    );
+  }
+  return [...found, ...checkEtcdClient(node, clientKey, prediction, epochs.configuration)];
 }
 
 function formatFinding(

@@ -1,5 +1,6 @@
 /** W1: checks that the cluster lists the client with which a node writes for its etcd programs. */
 import { existsSync } from 'node:fs';
+import type { Configuration } from '../../consensus/model/configuration.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
 import { clientListingOf, describeOtherKey } from '../../server/etcd/client-listing.ts';
 import type { StartupDryRunResult } from '../../server/startup/dry-run.ts';
@@ -10,24 +11,33 @@ import { faultFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
 const CHECK = 'etcd client';
 
-/** @throws KeyFileError */
-export async function checkEtcdClient(
-  { directory, self, genesis, known }: NodeUnderDiagnosis,
-  prediction: StartupDryRunResult,
+/** The public key of the node's client; null if the node needs none. @throws KeyFileError */
+export async function readEtcdClientKey(
+  { directory, self, genesis }: NodeUnderDiagnosis,
   { etcd }: NodeFlags,
-): Promise<readonly DoctorFinding[]> {
+): Promise<Uint8Array | null> {
   const file = clientKeyFile(directory, self);
   // The check of the ports reports another service, and a missing file.
-  if (etcd === undefined || genesis.document.service !== 'etcd' || !existsSync(file)) return [];
-  const { publicKey } = deriveKeyPair((await readKeyFile(file, 'client')).secretKey);
-  // The log may prove later epochs than `epochs.json`.
-  const { configuration } = prediction.type === 'opens' ? prediction : known;
+  if (etcd === undefined || genesis.document.service !== 'etcd' || !existsSync(file)) return null;
+  return deriveKeyPair((await readKeyFile(file, 'client')).secretKey).publicKey;
+}
+
+/** Judges by the newest configuration, from the node's log or from `proven`, because a starting node learns both. */
+export function checkEtcdClient(
+  { directory, self }: NodeUnderDiagnosis,
+  publicKey: Uint8Array | null,
+  prediction: StartupDryRunResult,
+  proven: Configuration,
+): readonly DoctorFinding[] {
+  if (publicKey === null) return [];
+  const logged = prediction.type === 'opens' ? prediction.configuration : proven;
+  const configuration = logged.epoch > proven.epoch ? logged : proven;
   switch (clientListingOf(configuration, self, publicKey)) {
     case 'listed':
       return [];
     case 'no-client': {
       const text = `the cluster lists no client ${self}, so the etcd port stays closed`;
-      const advice = `list the key in ${file} with client add, or omit --etcd if this node only votes`;
+      const advice = `list the key in ${clientKeyFile(directory, self)} with client add, or omit --etcd if this node only votes`;
       return [warningFinding(CHECK, text, advice)];
     }
     case 'other-key': {

@@ -46,18 +46,17 @@ const DOCTOR_REJECTION = createRejectFrame(
 
 /**
  * Checks all peers. `listen` is the address on which the node listens, or will listen. `isRunning` says whether the
- * node is running now.
+ * node is running now. `epochs` begins as a copy of the known ones, and gets those that peers prove.
  */
 export async function checkPeers(
   node: NodeUnderDiagnosis,
+  epochs: NodeUnderDiagnosis['known'],
   listen: Address,
   tls: NodeTlsSettings | null,
   isRunning: boolean,
 ): Promise<readonly DoctorFinding[]> {
   const { self, genesis, known, keys } = node;
   const ed25519 = bestNativeEd25519();
-  /** Also has the epochs that peers prove during this check. */
-  const epochs = known.copy();
   const { accept, context, initiate } = createHandshakeFactory(
     { self, clusterId: genesis.clusterId, epochs },
     {

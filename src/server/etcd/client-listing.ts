@@ -24,7 +24,7 @@ export function describeOtherKey(directory: string, node: string): Hint {
   return ({ program }) =>
     `${clientKeyFile(directory, node)} is not the key that the cluster lists for the client ${node}, with which the etcd API writes. ` +
     'If that client has a new key, copy that key over this file, and restart the node. ' +
-    `If this is the new key, list it with client replace, and run: ${program} join ${shellQuote(directory)} --from ADDRESS/FINGERPRINT`;
+    `If this is the new key, list it with client replace unless you have, and run: ${program} join ${shellQuote(directory)} --from ADDRESS/FINGERPRINT`;
 }
 
 /** It has the class and the code with which a client refuses that key. */
