@@ -10,7 +10,7 @@ import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 const pages = readdirSync(path.join(REPO_ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((file) => file.endsWith('.md'))
   .map((file) => `docs/${file}`)
-  .concat('README.md');
+  .concat('README.md', 'examples/deploy/README.md');
 
 const read = (page: string): string => readFileSync(path.join(REPO_ROOT, page), 'utf8');
 
@@ -26,7 +26,8 @@ function mistakes(line: string): readonly string[] {
     command = next;
     words.shift();
   }
-  if (command === program) return /^[a-z]/u.test(line) ? [`no command: ${line}`] : [];
+  if (command.commands.length > 0 && /^[a-z]/u.test(words[0] ?? '')) return [`no command: ${line}`];
+  if (command === program) return [];
   const known = [
     '--help',
     ...[command, program].flatMap((each) => each.options.map((o) => o.long)),
@@ -37,12 +38,24 @@ function mistakes(line: string): readonly string[] {
     .map((flag) => `${command.name()} ${flag}`);
 }
 
-test.each(pages)('commands of %s', (page) => {
-  const text = read(page).replaceAll('\\\n', ' ');
-  const lines = [...text.matchAll(/(?<!#.*|[\w"/])tangaroa ([^\n`|;&#]+)/gu)].map(
-    ([, line = '']) => line,
+/** The command lines of a page. Prose often leaves out the program, as in `change set --capacity 10MiB`. */
+function commandsIn(page: string): readonly string[] {
+  const text = page.replaceAll('\\\n', ' ');
+  const whole = [...text.matchAll(/(?<!#.*|[\w"/]|--owner )tangaroa ([^\n`|;&#]+)/gu)];
+  const prose = text.replaceAll(/^ *```.*?^ *```$/gmsu, '');
+  const inline = [...prose.matchAll(/`([^`]+)`/gu)].filter(([, code = '']) =>
+    program.commands.some((each) => code.split(/\s/u)[0] === each.name()),
   );
-  expect(lines.flatMap((line) => mistakes(line))).toEqual([]);
+  return [...whole, ...inline].map(([, line = '']) => line);
+}
+
+test.each(pages)('commands of %s', (page) => {
+  expect(commandsIn(read(page)).flatMap(mistakes)).toEqual([]);
+});
+
+test('a wrong name or flag is found in prose, too', () => {
+  const page = 'Run `member evict n1`, then `change set\n--size 1` or `change set --capacity 1`.';
+  expect(commandsIn(page).flatMap(mistakes)).toEqual(['no command: member evict n1', 'set --size']);
 });
 
 /** Outside a clone or a project with the package, npx would fetch `tangaroa` from the public registry. */
