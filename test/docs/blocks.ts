@@ -6,6 +6,8 @@ import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 export interface Block {
   /** `docs/tls.md:7` */
   readonly place: string;
+  /** The heading above it. */
+  readonly section: string;
   /** `js`, `console` …; empty if the page names none. */
   readonly language: string;
   readonly text: string;
@@ -16,8 +18,13 @@ const FENCED = /^ *```(\w*)\n(.*?)^ *```$/gmsu;
 function blocksOf(page: string): readonly Block[] {
   const text = readFileSync(path.join(REPO_ROOT, page), 'utf8');
   return [...text.matchAll(FENCED)].map(({ index, 1: language = '', 2: code = '' }) => {
-    const line = text.slice(0, index).split('\n').length;
-    return { place: `${page}:${line}`, language, text: code };
+    const before = text.slice(0, index);
+    const section =
+      before
+        .replaceAll(FENCED, '')
+        .match(/(?<=^#+ ).*/gmu)
+        ?.at(-1) ?? '';
+    return { place: `${page}:${before.split('\n').length}`, section, language, text: code };
   });
 }
 

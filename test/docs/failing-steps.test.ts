@@ -14,16 +14,16 @@ import { Folder } from '../examples/folder.ts';
 import { recipeOf } from './blocks.ts';
 
 const RECORDED =
-  'tangaroa npx runuser systemctl useradd chown ssh scp git npm ln timeout curl docker kubectl';
+  'tangaroa npx runuser systemctl useradd chown ssh scp git npm ln timeout curl docker kubectl install etcdctl';
 /** These do their work, unless they are the step that fails. */
-const REAL = '. printf sed cp tar';
+const REAL = '. printf sed cp tar mkdir mv';
 
 /** A call fails if it contains `$FAILING`. Calls are recorded on file descriptor 3. */
 const PROFILE = `
 step() { echo "$*" >&3; [[ -z $FAILING || $* != *"$FAILING"* ]]; }
 for name in ${RECORDED}; do eval "$name() { cat > /dev/null; step $name \\"\\$@\\"; }"; done
 for name in ${REAL}; do eval "$name() { step $name \\"\\$@\\" && command $name \\"\\$@\\"; }"; done
-COMMIT=second ME=acme TANGAROA_CLUSTER=before`;
+COMMIT=second ME=acme TANGAROA_CLUSTER=cluster`;
 
 /** What an earlier installation or rehearsal has left behind. */
 const FILES: readonly string[] = [
@@ -34,6 +34,10 @@ const FILES: readonly string[] = [
   'opt/tangaroa/examples/deploy/tangaroa.service',
   'opt/tangaroa/examples/deploy/tangaroa-gateway.service',
   'var/lib/tangaroa/state/CURRENT',
+  'var/lib/tangaroa/tls/node.pem',
+  'n4-client/clients/n4.key',
+  'company-ca.pem',
+  ...['ca.pem', 'ca.key', 'clients/app.pem', 'n1/tls/node.pem'].map((name) => `cluster/${name}`),
   ...[1, 2, 3, 4].flatMap((n) => [`cluster/n${n}/node.key`, `new/n${n}/node.key`]),
   ...[0, 1, 2, 3].map((n) => `cluster/tangaroa-${n}/node.key`),
 ];
@@ -59,13 +63,27 @@ const RECIPES: readonly Recipe[] = [
   { page: 'docs/command-line.md', words: 'import records', failing: ['printf'], guarded: ['tangaroa import'] },
   { page: 'docs/upgrading.md', words: 'git clone', failing: ['. ', 'git clone', 'npm ci'], guarded: ['ln --symbolic', 'systemctl restart'] },
   { page: 'docs/embedding.md', words: 'backup last', failing: ['tangaroa backup'], guarded: ['tangaroa restore'] },
-  { page: 'docs/backups.md', words: 'scp', failing: ['ssh root@10.0.0.2', 'scp -rp new/n2'], guarded: ['changed new/n2/node.key', SWITCHED] },
+  { page: 'docs/backups.md', words: 'scp -rp', failing: ['ssh root@10.0.0.2', 'scp -rp new/n2'], guarded: ['changed new/n2/node.key', SWITCHED] },
   { page: 'docs/operations.md', words: 'state/', failing: ['systemctl stop', 'tangaroa audit'], guarded: ['changed var/lib/tangaroa/state/CURRENT'] },
   { page: 'docs/operations.md', words: 'member replace n2', failing: ['member replace'], guarded: ['client replace'] },
   { page: 'docs/operations.md', words: 'member replace n3', failing: ['--from'], guarded: ['chown', 'systemctl start'] },
   { page: 'docs/operations.md', words: '--standby', failing: ['member add'], guarded: ['client add'] },
   { page: 'docs/operations.md', words: 'change cancel', failing: ['change show'], guarded: ['change cancel'] },
   { page: 'docs/operations.md', words: 'change sign', failing: ['change sign'], guarded: ['change submit'] },
+  { page: 'docs/operations.md', words: 'member replace n3', failing: ['member replace'], guarded: ['client replace'] },
+  { page: 'docs/operations.md', words: 'tangaroa.lost', failing: ['systemctl stop', 'mkdir'], guarded: ['changed var/lib/tangaroa/state/CURRENT'] },
+  { page: 'docs/operations.md', words: 'rm -r n4-client', failing: ['install', '--from'], guarded: ['systemctl restart', 'changed n4-client/clients/n4.key'] },
+  { page: 'docs/operations.md', words: 'member add n7', failing: ['member add'], guarded: ['client add'] },
+  { page: 'docs/operations.md', words: 'member remove', failing: ['member remove'], guarded: ['client remove'] },
+  { page: 'docs/etcd.md', words: 'client add app', failing: ['client add', 'tangaroa join'], guarded: ['scp'] },
+  { page: 'docs/etcd.md', words: 'nodes.pem', failing: ['ssh root@10.0.0.2'], guarded: ['scp nodes.pem'] },
+  { page: 'docs/tls.md', words: '--encrypted yes', failing: ['change set'], guarded: ['scp'] },
+  { page: 'docs/tls.md', words: 'tangaroa && echo', failing: ['scp'], guarded: ['changed cluster/n1/tls/node.pem'] },
+  { page: 'docs/tls.md', words: 'rm kv/ca.pem', failing: ['mkdir', 'mv '], guarded: ['changed cluster/ca.key', 'ssh'] },
+  { page: 'docs/tls.md', words: 'systemctl stop', failing: ['systemctl stop'], guarded: ['changed var/lib/tangaroa/tls/node.pem'] },
+  { page: 'docs/tls.md', words: 'company.key', failing: ['install'], guarded: ['changed etc/default/tangaroa', 'systemctl restart'] },
+  { page: 'docs/tls.md', words: 'cp company-ca.pem', failing: ['mkdir', 'mv '], guarded: ['changed cluster/ca.pem'] },
+  { page: 'docs/tls.md', words: 'cat old-root', failing: ['mkdir', 'mv '], guarded: ['changed cluster/ca.key', 'cert create'] },
   { page: 'docs/sharing.md', words: 'start new', failing: ['tangaroa restore'], guarded: ['tangaroa start'] },
   { page: DEPLOY, words: 'useradd', failing: ['useradd', 'chown', 'cp '], guarded: ['changed etc/systemd/system/tangaroa-gateway.service', 'changed etc/default/tangaroa-gateway', 'systemctl enable'] },
   { page: DEPLOY, words: 'compose up', failing: ['compose build', 'compose up'], guarded: ['tangaroa put'] },
@@ -90,7 +108,7 @@ function paste(recipe: string, failing: string): readonly string[] {
   }
   const before = contentsOf(root);
   const local = recipe.replaceAll(/(?<=[ "])\/(?=etc\/|opt\/|var\/)/gu, './');
-  const end = `[ "$TANGAROA_CLUSTER" = before ] || echo '${SWITCHED}' >&3; echo ended >&3`;
+  const end = `[ "$TANGAROA_CLUSTER" = cluster ] || echo '${SWITCHED}' >&3; echo ended >&3`;
   const { output } = spawnSync('bash', ['-c', [PROFILE, local, end].join('\n')], {
     cwd: root,
     env: { PATH: process.env['PATH'], FAILING: failing },

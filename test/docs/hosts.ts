@@ -11,11 +11,14 @@ import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { findTool } from '../../scripts/test/tools.mjs';
 
 const run = promisify(execFile);
 const COMMAND_MS_MAX = 120_000;
 const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child'];
 const PATH = '/stand-ins:/usr/local/bin:/node/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+/** The programs that this machine may have outside that path. */
+const TOOLS = [findTool('etcdctl'), findTool('jq')].join(' ');
 
 /** Fills the root directory of a host, and then waits for the end of its input, as the host's process 1. */
 const BOOT = `
@@ -27,6 +30,7 @@ for each in usr bin sbin lib lib64; do
   if [ -L /$each ]; then cp -P /$each .; elif [ -d /$each ]; then share /$each $each; fi
 done
 mount -t tmpfs -o mode=755 none usr/local/bin
+for each in $TOOLS; do own=usr/local/bin/$(basename $each); touch $own; mount --bind -o ro $each $own; done
 for each in null urandom; do touch dev/$each; mount --bind /dev/$each dev/$each; done
 mount -t proc none proc
 mount --bind .. hosts
@@ -75,7 +79,7 @@ export class Hosts implements AsyncDisposable {
     mkdirSync(this.pathOf(at, '/'), { mode: 0o755 });
     const holder = spawn('unshare', [...NAMESPACES, 'bash', '--norc', '-c', BOOT], {
       cwd: this.pathOf(at, '/'),
-      env: { PATH, REPO: REPO_ROOT, NODE_PREFIX: path.resolve(process.execPath, '../..') },
+      env: { PATH, TOOLS, REPO: REPO_ROOT, NODE_PREFIX: path.resolve(process.execPath, '../..') },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#holders[at] = holder;

@@ -133,13 +133,13 @@ test(
       .text.replaceAll(/^.*only with etcd\n/gmu, '')
       .replaceAll('/var/lib/tangaroa', 'cluster/n5')
       .replace('10.0.0.5:7101', address)
+      .replace(/^scp (.*)root@10\.0\.0\.5:/mu, 'cp $1')
       .replace('n2', 'node2');
     await underLoad(async () => {
       const [listing = '', fetching = ''] = replacement.split(/(?=^.*FINGERPRINT)/mu);
       await type(listing);
       const { from } = JSON.parse(await type('tangaroa change show --json')) as { from: string };
       await type(fetching.replace('10.0.0.1:7101/FINGERPRINT', from));
-      await type('tangaroa cert accept cluster/n5 cluster/n5.answer');
       await expect(type('tangaroa start cluster/n5')).rejects.toThrow('Start it with the program');
       expect(existsSync(folder.of('cluster/node2/node.key'))).toBe(true);
       await start('n5', 1);

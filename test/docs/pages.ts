@@ -23,3 +23,12 @@ export function read(file: string): string {
   const text = readFileSync(path.join(REPO_ROOT, file), 'utf8');
   return file.endsWith('.md') ? inlineLinks(text) : text;
 }
+
+/** The text of a section such as `tls#Replace the root`, up to the next heading. */
+export function sectionOf(where: string): string {
+  const [page, heading] = where.split('#');
+  const sections = read(`docs/${page}.md`).split(/^#+ /mu);
+  const section = sections.find((text) => text.startsWith(`${heading}\n`));
+  if (section === undefined) throw new Error(`there is no section ${where}`);
+  return section;
+}

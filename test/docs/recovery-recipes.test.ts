@@ -181,3 +181,19 @@ test('after a restore, remote etcd clients need the new etcd.crt, or the node it
   for (const file of ['tls/etcd.crt', 'tls/etcd.pem'])
     expect(read('docs/backups.md')).toContain(file);
 });
+
+test('the scratch cluster serves a backup in which a node has no client', async () => {
+  await using stage = new BackupFixture();
+  await using nodes = new RealCluster(stage.cwd);
+  await stage.do('init', stage.path('old'), '--service=etcd', ...(await freeAddressFlags(1)));
+  await nodes.spawn('node1', stage.path('old/node1')).ready;
+  await stage.do('client', 'remove', 'node1');
+  await stage.do('backup', stage.path('kv'));
+  const [own, port] = await findFreePorts('127.0.0.1', 2);
+  const recipe = recipeOf('docs/backups.md', '--to scratch').replace('7301', `${own}`);
+  const [, restore = '', directory = ''] = /(.*) &&\s+tangaroa start (\S+)/u.exec(recipe) ?? [];
+  expect(await paste(stage, restore.replace('/backup/', ''))).toBe(0);
+  await nodes.spawn('scratch', stage.path(directory), [`--etcd=${port}`]).ready;
+  const range = { method: 'POST', body: '{"key":"YQ=="}' };
+  expect((await fetch(`http://127.0.0.1:${port}/v3/kv/range`, range)).status).toBe(200);
+});

@@ -11,18 +11,23 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readKeyFile } from '../../src/storage/key-files.ts';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { findTool } from '../../scripts/test/tools.mjs';
 import { BLOCKS } from './blocks.ts';
+import { appliesTo, commandsOf, companiesOf, type Feature } from './marks.ts';
 
 const COMPANIES = ['acme', 'beta', 'gamma', 'delta', 'omega'];
-const nodes = new RealCluster(mkdtempSync(path.join(tmpdir(), 'tangaroa-sharing-')));
+let nodes: RealCluster;
+/** The newest assignment to a variable, which all companies have made in their shells. */
+let assignment: string;
 const folderOf = (company: string): string => path.join(nodes.cwd, company);
-const ports = await findFreePorts('127.0.0.1', COMPANIES.length);
+const ports = await findFreePorts('127.0.0.1', 2 * COMPANIES.length);
 const portOf = (company: string): number => ports[COMPANIES.indexOf(company)] ?? 0;
+const etcdPortOf = (company: string): number => ports.at(-1 - COMPANIES.indexOf(company)) ?? 0;
 
 /** What was sent in each direction of each connection. */
 const streams: Buffer[][] = [];
@@ -43,13 +48,20 @@ const relays = COMPANIES.map((company) =>
 const addressOf = (company: string): string =>
   `127.0.0.1:${(relays[COMPANIES.indexOf(company)]!.address() as AddressInfo).port}`;
 
-afterAll(async () => {
-  await nodes[Symbol.asyncDispose]();
+beforeEach(() => {
+  nodes = new RealCluster(mkdtempSync(path.join(tmpdir(), 'tangaroa-sharing-')));
+  assignment = '';
+  streams.length = 0;
+});
+afterEach(() => nodes[Symbol.asyncDispose]());
+afterAll(() => {
   for (const relay of relays) relay.close();
 });
 
 async function shell(company: string, line: string): Promise<string> {
-  const script = line.replace(/^tangaroa/u, `'${process.execPath}' '${CLI_MAIN_PATH}'`);
+  const script = `${assignment}\n${line}`
+    .replace(/^tangaroa/mu, `'${process.execPath}' '${CLI_MAIN_PATH}'`)
+    .replace(/^etcdctl/mu, `$& --command-timeout=1m --endpoints=127.0.0.1:${etcdPortOf(company)}`);
   const env = { ...process.env, ME: company, TANGAROA_CLUSTER: 'kv', TANGAROA_TIMEOUT: '1m' };
   return (await promisify(execFile)('bash', ['-c', script], { cwd: folderOf(company), env }))
     .stdout;
@@ -57,9 +69,14 @@ async function shell(company: string, line: string): Promise<string> {
 
 /** Runs a line at a company, which then sends the others the file that it has written. */
 async function type(company: string, line: string): Promise<string> {
-  const [, directory] = /^tangaroa start (\w+)$/u.exec(line) ?? [];
+  if (/^\w+=/u.test(line)) assignment = line;
+  const [, directory, rest] = /^tangaroa start (\w+)(.*)$/u.exec(line) ?? [];
   if (directory !== undefined) {
-    const flags = ['--listen', `127.0.0.1:${portOf(company)}`];
+    const expanded = await shell(company, `echo ${rest} --listen 127.0.0.1:${portOf(company)}`);
+    const flags = expanded
+      .replace('--etcd 2379', `--etcd ${etcdPortOf(company)}`)
+      .trim()
+      .split(' ');
     await nodes.spawn(company, path.join(folderOf(company), directory), flags).ready;
     return '';
   }
@@ -101,33 +118,43 @@ async function secretsOf(company: string): Promise<readonly Buffer[]> {
   return secrets;
 }
 
-test(
-  'B3, G5, L1: companies found, change and restore a cluster, and share no secret',
+test.for(['key-value', 'etcd'])(
+  'B3, G5, L1: companies found, change and restore a cluster of the %s service, and share no secret',
   { timeout: 600_000 },
-  async () => {
+  async (service, { skip }) => {
+    const isEtcd = service === 'etcd';
+    skip(isEtcd && findTool('etcdctl') === null, 'needs etcdctl');
+    const features = new Set<Feature>(isEtcd ? ['etcd'] : []);
     for (const company of COMPANIES) mkdirSync(folderOf(company));
     const steps = BLOCKS.filter(({ place }) => place.startsWith('docs/sharing.md'))
-      .map(({ text }) => text.replaceAll(/\\\n */gu, ''))
-      // A comment applies to both commands of a chain.
-      .flatMap((text) => text.replaceAll(/ &&\n +(.*?)( +#.*)/gu, '$2\n$1$2').split('\n'))
-      .map((line) => /^(tangaroa .*?) +# ((?:(?:each|acme|beta|gamma|omega)(?:, )?)+)$/u.exec(line))
-      .filter((found) => found !== null);
+      .flatMap(({ text }) => commandsOf(text))
+      .filter((command) => appliesTo(features, command))
+      .flatMap((command) => {
+        const who = companiesOf(command);
+        const chain = command.replaceAll(/\\\n *| +# .*/gu, '').split(/ &&\n +/u);
+        return who === null ? [] : chain.map((line) => ({ line, who }));
+      });
     let members = COMPANIES.filter((company) => company !== 'omega');
     let printed: string[] = [];
-    for (const [, line = '', who = ''] of steps) {
-      if (line.includes('join new')) {
+    for (const { line, who } of steps) {
+      if (line.includes('join new --name')) {
+        if (isEtcd)
+          await expect.poll(() => shell('omega', 'etcdctl put omega/early 1')).toBe('OK\n');
         expect(await nodes.exited('delta'), 'the replaced node stops').toMatchObject({ code: 0 });
         await nodes.end('SIGTERM');
         members = COMPANIES.filter((company) => company !== 'delta');
       }
       printed = [];
-      for (const company of who === 'each' ? members : who.split(', '))
+      for (const company of who.includes('each') ? members : who)
         printed.push(await type(company, line));
       if (line.includes(' init '))
         expect(new Set(printed.map((out) => /^fingerprint \w{64}$/mu.exec(out)![0])).size).toBe(1);
     }
     expect(printed).toEqual(['kia ora\n']);
-    await shell('acme', 'tangaroa put acme/later 1 --cluster new');
+    if (isEtcd) {
+      for (const company of members) await shell(company, 'etcdctl put $ME/later 1');
+      await expect(shell('beta', 'etcdctl put acme/later 2')).rejects.toThrow('permission denied');
+    } else await shell('acme', 'tangaroa put acme/later 1 --cluster new');
     await nodes.end('SIGTERM');
 
     const wire = streams.map((chunks) => Buffer.concat(chunks));
