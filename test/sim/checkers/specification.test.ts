@@ -1,5 +1,6 @@
 /** Tests that the specification names the node that breaks a rule, and the rule. */
 import { expect, test } from 'vitest';
+import { electionBaseOf } from '../../../src/consensus/model/certificate.ts';
 import { leaderRotation } from '../../../src/consensus/model/configuration.ts';
 import {
   configurationOfEntry,
@@ -74,6 +75,39 @@ test('a signed message may be sent again, by other nodes, and in a later term', 
   for (const number of [2, 3]) say(checker, number, p.vote(number, 2));
   say(checker, 1, p.response(3, 1, first));
   expect(() => say(checker, 2, p.response(2, 1, first))).toThrow('E3 (lower terms):');
+});
+
+/** n1 has prepared the first entry, n3 has accepted it, and term 2 may begin. Returns n3's next Response. */
+function beforeSecondTerm(): { checker: SpecificationChecker; response: PeerMessage } {
+  const checker = elected(TERM_2, PREPARED, ...entries(first));
+  for (const number of [1, 3]) say(checker, number, p.response(number, 1, first));
+  say(checker, 1, p.response(1, 1, first, first));
+  for (const number of [1, 2]) say(checker, number, p.suspect(number, 2));
+  return { checker, response: p.response(3, 1, first, first) };
+}
+
+const VOTE_FOR_FIRST = p.vote(3, 2, electionBaseOf(p.certificate('prepare', [first])));
+const APPLIED_FIRST = { index: 2, hash: first.hash, stateDigest: '' };
+
+test('C7, E3: a voter may defer a Response, vote in the next term, and then apply the entry', () => {
+  const { checker, response } = beforeSecondTerm();
+  for (const { signed } of [response, VOTE_FOR_FIRST]) checker.signed(idOf(3), signed);
+  say(checker, 3, VOTE_FOR_FIRST);
+  expect(() => checker.applied(idOf(3), APPLIED_FIRST)).not.toThrow();
+});
+
+test.each(['sent', 'unsent'])('E3: a Response that is signed after a %s vote fails', (vote) => {
+  const { checker, response } = beforeSecondTerm();
+  for (const { signed } of [VOTE_FOR_FIRST, response]) checker.signed(idOf(3), signed);
+  if (vote === 'sent') say(checker, 3, VOTE_FOR_FIRST);
+  expect(() => checker.applied(idOf(3), APPLIED_FIRST)).toThrow('E3 (lower terms):');
+});
+
+test('C7, E3: a vote below a deferred Response fails', () => {
+  const { checker, response } = beforeSecondTerm();
+  const vote = p.vote(3, 2);
+  for (const { signed } of [response, vote]) checker.signed(idOf(3), signed);
+  expect(() => say(checker, 3, vote)).toThrow(/E3.* n3 was not allowed to vote .* prepare 2\/1/u);
 });
 
 test('a traitor counts as having signed everything that helps it', () => {

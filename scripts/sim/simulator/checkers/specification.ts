@@ -41,6 +41,8 @@ export class SpecificationChecker implements InvariantChecker {
   readonly #committed = new Map<NodeId, SpecEntry | null>();
   /** The newest Response of each node. */
   readonly #responses = new Map<NodeId, AppendEntriesResponse>();
+  /** The newest vote that each running process has signed. It may still wait for the disk. */
+  readonly #votes = new Map<NodeId, Signed>();
 
   constructor(options: SpecTrackerOptions) {
     this.#options = options;
@@ -62,6 +64,7 @@ export class SpecificationChecker implements InvariantChecker {
    * after that process ended.
    */
   started(node: NodeId, { genesis, recent, tail, term, prepared, commit }: RecoveredState): void {
+    this.#votes.delete(node);
     const entries = [genesis, ...recent, ...tail];
     this.#tracker.learn(entries);
     const disk = this.#diskOf(node);
@@ -108,12 +111,32 @@ export class SpecificationChecker implements InvariantChecker {
 
   signed(node: NodeId, signed: Signed): void {
     const { statement } = signed;
+    this.#recordEarlierSignature(node, statement);
+    if (statement.kind === 'vote' || statement.kind === 'request-vote')
+      this.#votes.set(node, signed);
     if (statement.kind === 'append-entries-response')
       this.#responses.set(node, { kind: statement.kind, signed: { ...signed, statement } });
     if (statement.kind !== 'shared-reply') return;
     const { rule, says, allows } = COMMITTED_REPLY_RULE;
     if (!allows(statement, this.#committed.get(node) ?? null))
       this.#fail(rule, says, `${node} signs results for entry ${statement.index}`);
+  }
+
+  /**
+   * Signatures are usually recorded when they are sent. But E3 concerns the order in which they were made, and a voter may
+   * defer a Response (C7), or hold a vote for its disk. So each is recorded before one of another term can overtake it.
+   */
+  #recordEarlierSignature(node: NodeId, next: NodeStatement): void {
+    const response = this.#responses.get(node)?.signed;
+    if (response !== undefined && isOfLowerTerm(response.statement, next))
+      this.#assertNoViolation(this.#tracker.signed([response]));
+    const vote = this.#votes.get(node);
+    if (
+      next.kind === 'append-entries-response' &&
+      vote !== undefined &&
+      isOfLowerTerm(next, vote.statement)
+    )
+      this.#assertNoViolation(this.#tracker.signed([vote]));
   }
 
   committed(node: NodeId, entries: readonly Entry[]): void {
@@ -177,6 +200,10 @@ export class SpecificationChecker implements InvariantChecker {
   #fail(rule: string, says: string, text: string): never {
     throw new InvariantViolation(this.name, `${rule}: ${says} But ${text}`);
   }
+}
+
+function isOfLowerTerm(a: NodeStatement, b: NodeStatement): boolean {
+  return 'term' in a && 'term' in b && a.epoch === b.epoch && a.term < b.term;
 }
 
 function termOf({ epoch, term }: { readonly epoch: number; readonly term: number }): string {
