@@ -85,10 +85,18 @@ export class TangaroaAdversary {
     network.tap = (from, to, frame) => {
       if (!isSnapshotFrame(frame)) this.#coordinator.overhear(from, to, frame);
     };
-    network.splits = (from, to, frame) => this.#twins.splits(from, to, frame);
+    network.splits = (from, to, frame) =>
+      this.#twins.splits(from, to, frame) || this.#isWithheldByTwin(from, frame);
     network.announces = (from, to) => this.#traitors.get(from)?.announcedTo(to);
     const read = (frame: Uint8Array): PeerMessage | null => this.#coordinator.readAny(frame);
     handNetworkToScripts(network, this.#sim, { traitors: this.#traitors, read });
+  }
+
+  /** A twin's second process runs no attacks, but it must not give the traitors up either. */
+  #isWithheldByTwin(from: ProcessAddress, frame: Uint8Array): boolean {
+    const id = nodeIdOfAddress(from);
+    const message = from === id ? null : this.#coordinator.readAny(frame);
+    return message !== null && this.#traitors.get(id)?.withholds(message) === true;
   }
 
   overhearAnswer(from: NodeId, frame: Uint8Array): void {

@@ -122,6 +122,8 @@ export interface AttackDescriptor<M, T> {
   readonly tries: string;
   /** Whether the attack also makes sense in an epoch in which this traitor has no vote. */
   readonly needsNoVote?: true;
+  /** Whether the traitor's core may send Suspects against traitors, which it otherwise withholds. */
+  readonly suspectsTraitors?: boolean;
   readonly make: (me: T) => Attack<M, T>;
 }
 

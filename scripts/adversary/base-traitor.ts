@@ -82,6 +82,12 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
     return true;
   }
 
+  /** Whether a message of the honest core is dropped before any attack sees it. */
+  withholds(message: M): boolean {
+    void message;
+    return false;
+  }
+
   /** Creates the attacks. A subclass calls this at the end of its constructor, because attacks use its fields. */
   protected arm(attacks: readonly TriggeredAttack<M, T>[]): void {
     this.#armed = attacks.map(({ kind, trigger }) => ({
@@ -249,6 +255,7 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
   #sendToPeer(links: Links, peer: NodeId, frame: Uint8Array): boolean {
     const honest = this.#deps.read(frame);
     if (honest === null) return links.sendToPeer(peer, frame);
+    if (this.withholds(honest)) return true;
     let messages: readonly M[] = [honest];
     for (const { attack } of this.#active('onSend'))
       messages = messages.flatMap((message) => attack.onSend?.(message, peer, this.me) ?? []);

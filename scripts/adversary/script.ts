@@ -84,7 +84,8 @@ export function attackFromScript(script: AttackScript, observer: ScriptObserver)
     role,
     twins,
     controlsNetwork: script.onNetwork !== undefined,
-    tangaroa: { name, tries, make: tangaroa },
+    // A script sees every message of the honest core, and decides itself what to drop.
+    tangaroa: { name, tries, suspectsTraitors: true, make: tangaroa },
     // In plain Raft, the traitor can seize the leadership at any time.
     raft: { name, tries, make: role === 'leader' ? attackAsRaftLeader(raft) : raft },
   };

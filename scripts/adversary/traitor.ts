@@ -19,9 +19,14 @@ export interface TraitorDeps {
   readonly trace: (what: string) => void;
 }
 
+function isSwitchedOn({ trigger }: TriggeredAttack<PeerMessage, Traitor>): boolean {
+  return trigger.type !== 'switch' || trigger.isOn();
+}
+
 export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
   readonly coordinator: TraitorCoordinator;
   readonly forge: MessageForger;
+  readonly #attacks: readonly TriggeredAttack<PeerMessage, Traitor>[];
 
   constructor(
     id: NodeId,
@@ -36,6 +41,7 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
     });
     this.coordinator = coordinator;
     this.forge = new MessageForger(coordinator);
+    this.#attacks = attacks;
     this.arm(attacks);
     coordinator.listen(this);
   }
@@ -46,6 +52,23 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
 
   protected override canRun({ needsNoVote }: TangaroaAttackDescriptor): boolean {
     return needsNoVote === true || this.coordinator.traitors.includes(this.id);
+  }
+
+  /**
+   * S1: a Suspect against a traitor would complete those of only f honest voters. That would hide every fault in which too
+   * few honest voters notice an attack.
+   */
+  override withholds(message: PeerMessage): boolean {
+    if (message.kind !== 'suspect' || !this.#isAttacking) return false;
+    if (this.#attacks.some((each) => isSwitchedOn(each) && each.kind.suspectsTraitors === true))
+      return false;
+    const suspected = this.coordinator.candidateOf(message.signed.statement.wanted - 1);
+    return this.allTraitors.some((traitor) => traitor.id === suspected && traitor.#isAttacking);
+  }
+
+  /** In the lab and the playground, a traitor is honest while all its attacks are switched off. */
+  get #isAttacking(): boolean {
+    return this.#attacks.length === 0 || this.#attacks.some(isSwitchedOn);
   }
 
   /** M6: nodes take a message only from its signer, so an accomplice's message goes over that accomplice's links. */

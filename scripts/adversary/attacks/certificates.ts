@@ -103,6 +103,7 @@ const withheld: TangaroaAttackDescriptor = {
   name: 'withheld-certificate',
   tries:
     'withholds a quorum certificate, reveals it late, and never serves its entries (E2, E3, E5)',
+  suspectsTraitors: true,
   make: (me) => {
     const show = me.random.pick<Show>(['suspect', 'refusal', 'request']);
     const serves = me.random.chance(1, 2);

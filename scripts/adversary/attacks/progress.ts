@@ -11,6 +11,7 @@ const RESIGN_EVERY_MS = 200;
 const takeTurns: TangaroaAttackDescriptor = {
   name: 'take-turns',
   tries: 'serves for a while, and then names a traitor as its successor (S1, E1)',
+  suspectsTraitors: true,
   make: (me) => {
     let led = { term: 0, sinceMs: 0 };
     return {

@@ -144,7 +144,7 @@ function switchableAttacks<K extends { readonly name: string; readonly make: unk
 /** The members share a coordinator, so each knows what the others receive, and can sign for them. */
 function tangaroaMembers(
   captured: readonly CompromisedMember[],
-  { name, tangaroa }: MemberAttack,
+  { name, tangaroa, script }: MemberAttack,
   { genesis, notes, isOn, seed }: TraitorMembersDeps,
 ): (member: CompromisedMember) => Member {
   const random = new Random(seed);
@@ -159,8 +159,12 @@ function tangaroaMembers(
     random: random.fork(),
     signers: new Map(signers),
   });
+  // A script decides itself what to drop, as in the simulator.
+  const attacks = switchableAttacks(name, tangaroa, getAttackByName, isOn).map((each) =>
+    script === undefined ? each : { ...each, kind: { ...each.kind, suspectsTraitors: true } },
+  );
   return ({ id }) => {
-    const traitor = new Traitor(id, switchableAttacks(name, tangaroa, getAttackByName, isOn), {
+    const traitor = new Traitor(id, attacks, {
       coordinator,
       scheduler: realTime,
       random: random.fork(),

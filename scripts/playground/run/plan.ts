@@ -30,7 +30,9 @@ export function buildPlaygroundPlan(
   const names = allNodeNames(setup);
   // In plain Raft, no nodes can be added later.
   const members = protocol === 'raft' ? names.slice(0, setup.nodes) : names;
-  const traitors = members.filter((id) => lies.some(({ node }) => node === id));
+  const traitors = members.filter((id) =>
+    lies.some(({ node, attacks }) => node === id && attacks[protocol] !== null),
+  );
   return {
     protocol,
     nodes: setup.nodes,
