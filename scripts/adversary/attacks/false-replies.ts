@@ -26,7 +26,7 @@ function otherResult(bytes: Uint8Array): Uint8Array {
   return encodeResult({ ...decoded.value, value: decoded.value.value + 1n });
 }
 
-function reply(
+export function signReply(
   me: Traitor,
   statement: ReplyStatement,
   results: readonly Uint8Array[],
@@ -40,17 +40,17 @@ function lieAbout(me: Traitor, { signed, results }: ClientReply): ClientReply {
   const { statement } = signed;
   switch (Number.parseInt(statement.requestDigest.slice(0, 2), 16) % 5) {
     case 0:
-      return reply(me, { ...statement, index: (statement.index + 1) as LogIndex }, results);
+      return signReply(me, { ...statement, index: (statement.index + 1) as LogIndex }, results);
     case 1:
-      return reply(me, { ...statement, epoch: (statement.epoch + 1) as Epoch }, results);
+      return signReply(me, { ...statement, epoch: (statement.epoch + 1) as Epoch }, results);
     case 2:
-      return reply(
+      return signReply(
         me,
         { ...statement, index: 0 as LogIndex },
         results.map(() => encodeResult(errorResult('sequence-reused'))),
       );
     default:
-      return reply(me, statement, results.map(otherResult));
+      return signReply(me, statement, results.map(otherResult));
   }
 }
 
@@ -116,7 +116,7 @@ const lie: TangaroaAttackDescriptor = {
         const { index } = me.status.committed;
         me.reply(
           client,
-          reply(
+          signReply(
             me,
             falseReplyStatement(me.coordinator.epoch, request, index),
             inventResults(request, index),
@@ -206,7 +206,7 @@ function replyFromAllTraitors(me: Traitor, request: ClientRequest, found: Uint8A
   const index = Number(first);
   const results = inventResults(request, index, found);
   const statement = falseReplyStatement(me.coordinator.epoch, request, index);
-  for (const one of me.allTraitors) one.reply(client, reply(one, statement, results));
+  for (const one of me.allTraitors) one.reply(client, signReply(one, statement, results));
 }
 
 /** Executes requests normally, but sends the clients made-up results. */

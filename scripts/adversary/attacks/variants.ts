@@ -1,4 +1,4 @@
-/** Attacks that storms do not draw. Most are special cases of other attacks, under the names that the lab gives them. */
+/** Attacks that storms do not draw. Other modes draw some. The rest are special cases, under the names that the lab gives them. */
 import type { TangaroaAttackDescriptor } from '../traitor.ts';
 import { falseAcknowledgementAttack } from './false-replies.ts';
 import { poisonedFetchAttack } from './fetch.ts';
@@ -6,7 +6,12 @@ import { forgedBaseAttack, forgedForkAttack } from './fetch-elections.ts';
 import { makeEquivocationAttack, type EquivocationStyle } from './leader-equivocation.ts';
 import { invalidEntryAttack } from './leader-invalid-entries.ts';
 import { excludeVotersAttack } from './leader-neglect.ts';
+import { FALSE_REPORT_ATTACKS } from './false-reports.ts';
+import { largeEvidenceAttack } from './large-evidence.ts';
+import { oldReleaseAttack } from './old-release.ts';
+import { OLD_REQUEST_ATTACKS } from './old-requests.ts';
 import { PROGRESS_ATTACKS } from './progress.ts';
+import { WITHHELD_HELP_ATTACKS } from './withheld-help.ts';
 
 /** Two chains in one term, beginning with its first entry. */
 export const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
@@ -16,6 +21,15 @@ export const TWO_CHAINS: Omit<EquivocationStyle, 'assignment'> = {
   redrawMs: 0,
   prepares: 'all',
 };
+
+/** The seeds of `--covert` draw these. */
+export const COVERT_ATTACKS: readonly TangaroaAttackDescriptor[] = [
+  ...WITHHELD_HELP_ATTACKS,
+  ...FALSE_REPORT_ATTACKS,
+  ...OLD_REQUEST_ATTACKS,
+  oldReleaseAttack,
+  largeEvidenceAttack,
+];
 
 export const ATTACK_VARIANTS: readonly TangaroaAttackDescriptor[] = [
   {
@@ -61,4 +75,5 @@ export const ATTACK_VARIANTS: readonly TangaroaAttackDescriptor[] = [
   forgedForkAttack,
   forgedBaseAttack,
   ...PROGRESS_ATTACKS,
+  ...COVERT_ATTACKS,
 ];

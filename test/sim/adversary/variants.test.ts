@@ -4,7 +4,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { ATTACK_VARIANTS } from '../../../scripts/adversary/attacks/variants.ts';
+import { ATTACK_VARIANTS, COVERT_ATTACKS } from '../../../scripts/adversary/attacks/variants.ts';
 import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
 import { NO_PLAN_OVERRIDES } from '../../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../../scripts/sim/simulator/run.ts';
@@ -12,7 +12,10 @@ import { sampled } from '../../support/size.ts';
 
 const SMALL = { nodes: 4, traitors: 1, stormMs: 2_000, without: ['changes', 'snapshots', 'etcd'] };
 
-test.for(sampled(2, ATTACK_VARIANTS))('$name takes place, and breaks nothing', async ({ name }) => {
+/** `covert.test.ts` plays the others, some of which act only together. */
+const VARIANTS = ATTACK_VARIANTS.filter((kind) => !COVERT_ATTACKS.includes(kind));
+
+test.for(sampled(2, VARIANTS))('$name takes place, and breaks nothing', async ({ name }) => {
   const fixed = { ...NO_PLAN_OVERRIDES, ...SMALL, attacks: [name] };
   let actions = 0;
   // The traitor leads only in some seeds.
