@@ -359,12 +359,58 @@ const TAMPERING_MUTANTS: readonly Mutant[] = [
   },
 ];
 
+/** Drawn seeds of `--covert` detect these. If a pinned one no longer does, `--from 1 --seeds 300` finds another. */
+const COVERT_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'genesis-proves-nothing',
+    rule: 'C2, C6',
+    why: 'a node that poses as an old release cannot make a new cluster use the shared session',
+    edits: [
+      ['(deps.formatVersion ?? 1) > 1 || deps.machine.hasProcesses', 'deps.machine.hasProcesses'],
+    ],
+    firstSeed: 5,
+  },
+  {
+    name: 'starting-node-denies-sessions',
+    rule: 'C2, C6',
+    why: 'one liar and a node that catches up cannot send a process into the shared session',
+    edits: [["if (core.role === 'repairing') return 'unknown';", '']],
+    firstSeed: 8,
+  },
+  {
+    name: 'replays-answered',
+    rule: 'L2',
+    why: "a leader's replays cannot make honest voters flood a client",
+    edits: [
+      [
+        "if (kind === 'skipped' && !isDirect && !this.#noteSuperseded(outcome)) done.add(digest);",
+        '',
+      ],
+    ],
+    firstSeed: 3,
+  },
+  {
+    name: 'large-evidence-resent',
+    rule: 'V4',
+    why: 'padded evidence does not fill the links every minute',
+    edits: [
+      ['const SMALL_EVIDENCE_HEADERS_MAX = 64;', 'const SMALL_EVIDENCE_HEADERS_MAX = Infinity;'],
+    ],
+    firstSeed: 7,
+  },
+];
+
 export const SEED_MUTANTS: readonly Mutant[] = [
   ...RECORDED_MUTANTS.map(({ fixed, ...mutant }) => {
     const without = [...FEATURES_AFTER_RECORDED_SEEDS, ...(fixed?.without ?? [])];
     return { ...mutant, fixed: { ...fixed, without } };
   }),
   ...TAMPERING_MUTANTS,
+  ...COVERT_MUTANTS.map((mutant): Mutant => ({
+    ...mutant,
+    seeds: 1,
+    fixed: { mode: { name: 'covert' } },
+  })),
   {
     name: 'leader-chooses-successor',
     rule: 'S1',

@@ -173,4 +173,20 @@ export const TEST_MUTANTS: readonly Mutant[] = [
     ],
     ...GATEWAY_PAGES,
   },
+  {
+    name: 'sessions-refused',
+    rule: 'C2, S1',
+    why: 'voters time the requests that a leader censors, whichever release it claims',
+    edits: [
+      [
+        'counters.requests++;',
+        `counters.requests++;
+    if (session !== undefined && this.#deps.status().takesSessions === false)
+      return this.#refuse(from, 'stopping', first, STOPPING);`,
+      ],
+    ],
+    // Seeds miss this: exactly f+1 voters must refuse, and every process must hear the others first.
+    test: 'test/sim/covert.test.ts',
+    title: 'looks old to two distant voters',
+  },
 ];

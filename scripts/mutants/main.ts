@@ -18,7 +18,7 @@ const USAGE = `npm run mutants -- [options]
   --open           only the mutants that nothing detects yet, which other runs leave out
   --scenarios      each scenario with the mutants that it names, and with the unchanged source; no seeds
   --seeds N        N seeds for each mutant (default: its own number)
-  --from N         the first seed (default: 1)
+  --from N         the first seed (default: the mutant's own, usually 1)
   --file F         the mutants in this JSON file: name, rule, why, edits [find, replace], seeds, fixed
   --trace          for each detected mutant, the last actions of its nodes
   --list           list all mutants, with the purpose of each rule
@@ -95,13 +95,13 @@ const PROTOCOL: Mutant = { name: 'the-protocol', rule: '', why: '', edits: [] };
 function runsOf(values: Values): readonly MutantRun[] {
   const scripts = readScenarios(root);
   const seeds = readNumber(values, 'seeds');
-  const from = readNumber(values, 'from') ?? 1;
+  const from = readNumber(values, 'from');
   const isLong = ({ seeds: own = 0 }: Mutant): boolean =>
     values.scenarios === true || (values.quick === true && own > QUICK_SEEDS);
   const runs = chosen(values).map((mutant) => ({
     mutant,
     job: {
-      from,
+      from: from ?? mutant.firstSeed ?? 1,
       seeds: isLong(mutant) ? 0 : (seeds ?? mutant.seeds ?? 0),
       fixed: mutant.fixed ?? {},
       scenarios: scripts.filter(({ breaks }) => breaks.includes(mutant.name)),
@@ -115,7 +115,10 @@ function runsOf(values: Values): readonly MutantRun[] {
   const plays = runs.flatMap(({ mutant, job }) =>
     job.scenarios.map((script) => ({ mutant, job: { ...job, scenarios: [script] } })),
   );
-  return [{ mutant: PROTOCOL, job: { from, seeds: 0, fixed: {}, scenarios: scripts } }, ...plays];
+  return [
+    { mutant: PROTOCOL, job: { from: 1, seeds: 0, fixed: {}, scenarios: scripts } },
+    ...plays,
+  ];
 }
 
 function row(name: string, rule: string, where: string, verdict: string): string {

@@ -25,6 +25,8 @@ export interface Mutant {
   readonly edits: readonly SourceEdit[];
   /** How many seeds from the first on detect the mutant. Without this, the scenarios that name it do. */
   readonly seeds?: number;
+  /** The first of these seeds; by default 1. */
+  readonly firstSeed?: number;
   /** The test file that detects the mutant, if neither seeds nor scenarios can. */
   readonly test?: string;
   /** Selects tests of that file by a part of their title. */

@@ -103,7 +103,10 @@ export class SimCluster implements SimClientEnvironment {
   ) {
     const { digest } = runtime;
     this.makeMachine =
-      options.makeMachine ?? (plan.etcd === null ? keyValueMachine : keyValueAndEtcdMachine);
+      options.makeMachine ??
+      (plan.etcd === null
+        ? () => keyValueMachine(plan.covert?.formatVersion)
+        : keyValueAndEtcdMachine);
     this.#runtime = runtime;
     this.scripts = runtime.scripts;
     this.plan = plan;
@@ -270,7 +273,7 @@ function makeGenesisOf(plan: SimPlan, { all }: SimClientKeys, digest: HashFuncti
   return makeGenesis(
     {
       protocol: plan.protocol,
-      edition: NEWEST_FORMAT_VERSION['key-value'],
+      edition: plan.covert?.formatVersion ?? NEWEST_FORMAT_VERSION['key-value'],
       name: 'simulated',
       nonce: '5e'.repeat(32),
       createdMs: EPOCH_2026_MS - 1_000,

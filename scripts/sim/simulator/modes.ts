@@ -6,6 +6,8 @@ import { toCatchUpPlan } from './catch-up/plan.ts';
 import { runCatchUp } from './catch-up/run.ts';
 import { toCensorshipPlan } from './censorship/plan.ts';
 import { runCensorship } from './censorship/run.ts';
+import { drawCovertPlan } from './covert/plan.ts';
+import { runCovert } from './covert/run.ts';
 import { runUnderLoad, toLoadPlan } from './load-run.ts';
 import type {
   SimCatchUpPlan,
@@ -107,6 +109,13 @@ export const SIM_MODES: Readonly<Record<SimMode['name'], SimModeDefinition>> = {
     nodesMin: 4,
     plan: ({ storm, fixed, generator }) => drawProgressPlan(storm, fixed, generator('progress')),
     run: ({ play, plan }) => play((world) => runProgress(world, plan.progress as SimProgressPlan)),
+  },
+  covert: {
+    what: 'in every seed, traitors withhold their help, pose as old releases, or lie to ordinary programs, often without other faults',
+    options: ['traitors', 'attacks', 'storm', 'without', 'shrink'],
+    nodesMin: 4,
+    plan: ({ storm, fixed, generator }) => drawCovertPlan(storm, fixed, generator),
+    run: ({ play, seed, runtime }) => play((world) => runCovert(world, seed, runtime)),
   },
   terms: {
     what: 'every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3)',

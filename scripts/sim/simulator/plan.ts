@@ -1,5 +1,6 @@
 /** The plan of a run: its nodes, clients, faults and traitors. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import type { KeyValueFormatVersion } from '../../../src/key-value/value.ts';
 import type { AttackPlan } from '../../adversary/attack.ts';
 import type { TraitorPlan } from '../../adversary/random-plans.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
@@ -90,6 +91,20 @@ export interface SimPlan {
   readonly progress?: SimProgressPlan;
   /** Set in a seed that plays schedules by term in place of a fault phase. */
   readonly terms?: SimTermsPlan;
+  /** Set in a covert seed. */
+  readonly covert?: SimCovertPlan;
+}
+
+export interface SimCovertPlan {
+  /** What the fault phase may have, besides the traitors. */
+  readonly faults: 'none' | 'crashes' | 'all';
+  readonly formatVersion: KeyValueFormatVersion;
+  /** When the clients begin. The traitors begin at once. */
+  readonly firstCallMs: number;
+  /** In a fault phase with crashes: how long a starting node may take to read its log. */
+  readonly startMsMax: number;
+  /** How many of the `programs` run as one short process after another. */
+  readonly restartingPrograms: number;
 }
 
 export interface SimTermsPlan {
@@ -156,7 +171,7 @@ export interface SimLoadPlan {
 
 /** What kind of run a seed is. `modes.ts` defines each. */
 export type SimMode =
-  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' }
+  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' | 'covert' }
   /** Searches the schedules of up to so many terms, or plays this one. */
   | { readonly name: 'terms'; readonly terms: number | Schedule };
 

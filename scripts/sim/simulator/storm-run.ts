@@ -3,6 +3,7 @@
  * run the lagging-voter scenario. At the end, all honest nodes restart.
  */
 import { catchUpCheck, catchUpUnderLoad, type PausableLoad } from './catch-up-bound.ts';
+import { ClientTrafficChecker } from './checkers/client-traffic.ts';
 import { assertNoStuckVoters } from './checkers/stuck-voters.ts';
 import type { SimCluster } from './cluster.ts';
 import { assertEqualStates } from './equal-states.ts';
@@ -22,9 +23,14 @@ export async function runStorm(
   programs: EtcdWorkload | null,
 ): Promise<ClusterOutcome> {
   const { plan, scheduler, clients, checkers } = world;
+  if (!world.hasTooManyTraitors) clients.traffic = new ClientTrafficChecker(world.context);
   for (const node of world.nodes) node.start();
-  clients.resume();
-  programs?.resume();
+  const beginCalls = (): void => {
+    clients.resume();
+    programs?.resume();
+  };
+  if (plan.covert === undefined) beginCalls();
+  else scheduler.after(plan.covert.firstCallMs, beginCalls);
   const storm = new FaultInjector(world, world.random.fork(), plan.stormMs);
   await world.run(plan.stormMs);
   healAllFaults(world);

@@ -59,6 +59,14 @@ export const CHECKER_DESCRIPTIONS = {
   'etcd leases': 'no lease expires early, and every lease eventually expires',
   'etcd locks':
     'a program that got a lock or won an election has the oldest key, until it releases it or its lease ends',
+  'client traffic':
+    'honest nodes send an honest client at most about twice the bytes that its own requests and queries explain',
+  'idle traffic':
+    'with --covert: once the traitors have gone, an idle cluster sends about as much as one that never had any, besides its small evidence, and one large piece a minute from each node',
+  'own sessions':
+    'with --covert: no traitor can send a process into the shared session, in which later processes cannot void its writes',
+  'timely calls':
+    'with --covert: on a timely network, one traitor cannot fail a call that has the advised timeout',
   links:
     'no honest node closes its link to an honest node or client, unless the network has just forged a frame on it',
   stuck: 'once the faults have ended, no honest node reports an honest voter as stuck',

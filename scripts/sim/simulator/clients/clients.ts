@@ -7,6 +7,7 @@ import type { NodeToClientMessage, RefusalCode } from '../../../../src/consensus
 import { decodeNodeToClientMessage } from '../../../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../../../src/wire/request.ts';
 import { testSecretKey } from '../../../lib/protocol/fake-ed25519.ts';
+import type { ClientTrafficChecker } from '../checkers/client-traffic.ts';
 import { CounterLinearizabilityChecker } from '../checkers/counters.ts';
 import { SimAdministrator } from '../changes/administrator.ts';
 import { FaultyClient } from '../../../adversary/faulty-client.ts';
@@ -16,6 +17,7 @@ import type { HonestSimClient } from './client.ts';
 import type { SimClientEndpoint, SimClientEnvironment } from './environment.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
+import { RestartingProgram } from './restarting-program.ts';
 import { randomWorkloadProfile } from './workload.ts';
 import { faultyClientAttacksOf } from '../../../adversary/faulty-client-attacks.ts';
 
@@ -38,6 +40,8 @@ export class SimClients {
   readonly faulty: readonly FaultyClient[];
   /** How often the calls of the client library met each of its limits. */
   readonly tallies: Record<string, number> = {};
+  /** Set by the modes that check what honest nodes send to honest clients. */
+  traffic: ClientTrafficChecker | null = null;
   /** For each connection that was closed: when it can be used again. */
   readonly #closed = new Map<string, number>();
   /** The clients whose handshake with a node is in progress. */
@@ -61,7 +65,11 @@ export class SimClients {
       void (this.tallies[event] = (this.tallies[event] ?? 0) + 1);
     this.honest = [
       ...ofKind('honest').flatMap((id) => this.#makeAll(id)),
-      ...ofKind('program').map((id) => new LibraryWorkloadClient(id, world, counters, tally)),
+      ...ofKind('program').map((id, at) =>
+        at < (world.plan.covert?.restartingPrograms ?? 0)
+          ? new RestartingProgram(id, world, tally)
+          : new LibraryWorkloadClient(id, world, counters, tally),
+      ),
     ];
     this.faulty = ofKind('faulty').map((id) =>
       this.#makeFaultyClient(id, world.random.pick(this.honest).id),
@@ -259,6 +267,7 @@ export class SimClients {
 
   #toNode(client: ClientId, to: NodeId, frame: Uint8Array): void {
     if (this.#isClosed(to, client)) return;
+    this.traffic?.asked(client, to, frame);
     for (const node of this.#world.nodes) if (node.id === to) node.clientFrame(client, frame);
   }
 
@@ -270,9 +279,16 @@ export class SimClients {
   /** Delivers a node's frame to a client. */
   answer(from: NodeId, client: ClientId, frame: Uint8Array): void {
     const { network, tamperer } = this.#world;
+    this.#checkTraffic(from, client, frame);
     if (this.#lost(from, client)) return;
     if (tamperer.hasMisled({ from: client, to: from })) this.#provoked.add(frame);
     network.carry({ from, to: client, frame }, (arrived) => this.#toClient(from, client, arrived));
+  }
+
+  #checkTraffic(from: NodeId, client: ClientId, frame: Uint8Array): void {
+    const [world, traffic] = [this.#world, this.traffic];
+    if (traffic !== null && world.isHonest(from) && !this.faulty.some(({ id }) => id === client))
+      world.checkers.guard(() => traffic.answered(from, client, frame));
   }
 
   #toClient(from: NodeId, client: ClientId, frame: Uint8Array): void {

@@ -164,7 +164,7 @@ export class SimProcess {
       machine,
       machineName: service.name,
       layout,
-      loaded: { ...loaded, store },
+      loaded: { ...loaded, store, recover: this.#withSlowStart(loaded.recover) },
       knownEpochs: known,
       links,
       snapshotLinks: { ...links, ...protocol.snapshotLinks(address, links) },
@@ -191,6 +191,22 @@ export class SimProcess {
     // Errors of the log are thrown here, as they are when a program starts a node.
     await host.ready;
     host.stopped.catch((error: unknown) => died(this, error));
+  }
+
+  /** Makes a start take as long as that of a node with a long log. Meanwhile it reports that it is catching up. */
+  #withSlowStart<A extends readonly unknown[], R>(
+    recover: (...args: A) => Promise<R>,
+  ): (...args: A) => Promise<R> {
+    const { plan, scheduler, random } = this.#deps.world;
+    if (plan.covert === undefined || !plan.crashes) return recover;
+    const delayMs = Math.min(
+      random.between(0, plan.covert.startMsMax),
+      plan.stormMs - scheduler.nowMs,
+    );
+    const read = new Promise<void>((resolve) =>
+      scheduler.after(delayMs, () => (this.#isAlive ? resolve() : undefined)),
+    );
+    return (...args) => read.then(() => recover(...args));
   }
 
   #replicaFactory(owner: ReplicaOwner): ReplicaFactory {
