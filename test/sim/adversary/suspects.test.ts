@@ -8,7 +8,11 @@ import { NODE_RUNTIME } from '../../../scripts/sim/node-runtime.ts';
 import { SimCluster } from '../../../scripts/sim/simulator/cluster.ts';
 import { faultlessPlan } from '../faultless-cluster.ts';
 
-const scripts = new Map([['script', attackFromScript({ name: 'script' }, {} as ScriptObserver)]]);
+const observer: ScriptObserver = {
+  failed: (error) => expect.unreachable(String(error)),
+  running: () => undefined,
+};
+const scripts = new Map([['script', attackFromScript({ name: 'script' }, observer)]]);
 
 test.each([
   ['withholds a Suspect against itself', 0, 'no-entries', true, false],
@@ -18,7 +22,11 @@ test.each([
   ["leaves its Suspects to a user's script", 0, 'script', true, true],
 ])('a traitor %s', async (_, node, name, isOn, suspects) => {
   const attacks = [{ name, trigger: { type: 'switch', isOn: () => isOn } } as const];
-  const plan = { ...faultlessPlan(), traitors: [{ node, attacks, twin: false, rollsBack: false }] };
+  const plan = {
+    ...faultlessPlan(),
+    watches: null,
+    traitors: [{ node, attacks, twin: false, rollsBack: false }],
+  };
   const world = new SimCluster(plan, new Random(1), { ...NODE_RUNTIME, scripts });
   const suspecting = new Set<string>();
   world.network.watch = ({ from, frame }) => {
@@ -28,8 +36,7 @@ test.each([
   for (const each of world.nodes) each.start();
   await NODE_RUNTIME.settled();
   await world.run(200);
-  // A node that has already entered the next term would not send its Suspect any more.
-  world.network.partition(new Set(['n2>n1', 'n3>n1', 'n4>n1']));
+  expect(suspecting.size).toBe(0);
   world.node('n1' as NodeId).resign();
   await world.run(400);
   expect(suspecting).toContain('n2');
