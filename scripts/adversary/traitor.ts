@@ -76,7 +76,7 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
     return this.#attacks.length === 0 || this.#attacks.some(isSwitchedOn);
   }
 
-  override wrapCore(honest: Core<PeerMessage>): Core<PeerMessage> {
+  override wrapCore(honest: Core): Core {
     const { pool } = (honest as InspectableCore<PeerMessage, TangaroaState>).state;
     const nextBatch = pool.nextBatch.bind(pool);
     this.#batches = [];
