@@ -142,3 +142,10 @@ test('L1: a client sends no request over a link whose key was replaced', async (
   expect(honest.dials).toBe(1);
   expect(thief.requests).toHaveLength(0);
 });
+
+test('a query to one node follows it to the address that a handshake proves', async () => {
+  const cluster = new FakeCluster();
+  const { members } = cluster.genesis.configuration;
+  cluster.enter({ members: members.with(3, { ...members[3]!, address: 'moved.invalid:7101' }) });
+  expect(await cluster.until(cluster.client().status('n4'), 1_000)).toMatchObject({ node: 'n4' });
+});

@@ -130,11 +130,10 @@ export class Installation implements AsyncDisposable {
 
   /** Checks that exactly the expected voters and standbys are up, as the client in `directory` of the host `at` sees them. */
   async expectMembers(at = WORKSTATION, directory = '$TANGAROA_CLUSTER'): Promise<void> {
-    // A client that has not heard of a move waits its whole timeout at the old address, so the timeout is short.
     const listed = async (): Promise<readonly string[]> => {
       const { stdout } = await this.hosts.run(
         at,
-        `tangaroa member list --json --timeout 5s --cluster ${directory}`,
+        `tangaroa member list --json --cluster ${directory}`,
       );
       const { nodes } = JSON.parse(stdout) as { readonly nodes: readonly Record<string, string>[] };
       return nodes.map(({ id, standing, health }) => `${id} ${standing} ${health}`).sort();

@@ -57,7 +57,7 @@ interface Attempt {
 interface PendingRead extends WaitingCall {
   readonly query: OpenQuery;
   /** The node to ask; null for any node. */
-  readonly target: ClientLink | null;
+  target: ClientLink | null;
   readonly isOwn: boolean;
   readonly isRepeated: boolean;
   /** The latest attempt; null while the query waits. */
@@ -67,7 +67,7 @@ interface PendingRead extends WaitingCall {
   readonly refusedBy: Set<NodeId>;
   readonly round: MultiNodeQuery | null;
   /** The value of `target.ended` when the query began. A higher value shows that a connection has failed since. */
-  readonly linksEnded: number;
+  linksEnded: number;
   attempts: number;
   resendAtMs: number;
   /** When the last copy was sent. */
@@ -208,9 +208,16 @@ export class NodeQuerySender {
     for (const { caller } of round.waiting) caller.giveUp({ type: 'timeout', afterMs: 0 });
   }
 
-  /** Refusals from the last epoch do not count in the new one. */
+  /** Refusals from the last epoch do not count in the new one. A node that has moved has a new link. */
   onNewEpoch(): void {
-    for (const read of this.#pending) read.refusedBy.clear();
+    for (const read of this.#pending) {
+      read.refusedBy.clear();
+      const link = this.#deps.links.get(read.target?.id ?? null);
+      if (link === null || link === read.target) continue;
+      this.#cancel(read);
+      read.target = link;
+      read.linksEnded = link.ended;
+    }
   }
 
   linkUp(link: ClientLink): void {
