@@ -184,7 +184,8 @@ test.for([
 
 test(
   'B4: a restore replays a log of the etcd service past a checkpoint, and warns of nothing false',
-  LONG,
+  // K4: the node may truncate its log before it stops. Without its snapshots, `restore` then rightly refuses that log.
+  { ...LONG, retry: { count: 20, condition: /begins above entry/u } },
   async () => {
     await using cluster = await left('1e9134d-etcd');
     await cluster.start();
@@ -192,6 +193,9 @@ test(
     await cluster.end('SIGTERM');
     rmSync(path.join(cluster.dataDirectory('node1'), 'snapshots'), { recursive: true });
     const { code, err } = await cluster.run(['restore', 'c/node1', '--to=new', '--cluster=c']);
-    expect([code, err]).toEqual([0, expect.not.stringMatching(/custom state machine|checkpoint/u)]);
+    expect([code, err], err).toEqual([
+      0,
+      expect.not.stringMatching(/custom state machine|checkpoint/u),
+    ]);
   },
 );
