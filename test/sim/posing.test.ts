@@ -21,10 +21,10 @@ async function openCluster(formatVersion: number, deceived: readonly string[]) {
   const [client] = await cluster.open();
   expect(cluster.leader).toBe('n1');
   const put = async (): Promise<void> => {
-    const done = vi.fn<() => void>();
+    const settled = vi.fn<() => void>();
     const answer = client!.put('key', 'value', { timeoutMs: 7_000 });
-    void answer.then(done, done);
-    await cluster.run(8_000, () => done.mock.calls.length > 0);
+    void answer.then(settled, settled);
+    await cluster.run(8_000, () => settled.mock.calls.length > 0);
     await answer;
   };
   return { cluster, put, pool: cluster.states[0]!.pool };

@@ -4,7 +4,6 @@
  * the change is `free`. A free change must have an effect, so that no reason outlives its cause.
  */
 import type { StatementOf } from '../../../src/consensus/model/statement.ts';
-import { CLIENT } from '../cluster.ts';
 import type { ExchangeOptions } from '../exchange.ts';
 import type { HandshakeOptions } from '../handshake.ts';
 import type { Kind, Message } from '../messages.ts';
