@@ -96,7 +96,7 @@ test('W1: a removed client is reported only for a node with an etcd port, and un
   await expect.poll(() => why(cluster)).not.toContain('etcd');
 });
 
-test('W1: a node that was stopped while its client got a new key passes doctor, and starts', async () => {
+test('W1: a node that was stopped while its client got a new key starts, and doctor only warns', async () => {
   await using cluster = await RealCluster.make(4, INIT);
   await Promise.all(['node2', 'node3', 'node4'].map((id) => cluster.spawn(id).ready));
   const [home, made] = [cluster.dataDirectory('node1'), path.join(cluster.cwd, 'new')];
@@ -104,7 +104,9 @@ test('W1: a node that was stopped while its client got a new key passes doctor, 
   const examine = async () => (await command(cluster, 'doctor', home, ...PORT)).out;
   expect(await examine()).toMatch(/^fault +etcd client/mu);
   cpSync(path.join(made, 'clients/node1.key'), path.join(home, 'clients/node1.key'));
-  expect(await examine()).not.toContain('etcd client');
+  expect(await examine()).toMatch(/^warning +etcd client .*only the peers .* join .* --from/mu);
   await cluster.spawn('node1', undefined, PORT).ready;
   await expect.poll(() => cluster.log('node1')).toContain('etcd-listening');
+  await cluster.end('SIGTERM', 'node1');
+  expect(await examine()).not.toContain('etcd client');
 });

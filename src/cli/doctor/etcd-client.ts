@@ -1,5 +1,7 @@
 /** W1: checks that the cluster lists the client with which a node writes for its etcd programs. */
 import { existsSync } from 'node:fs';
+import type { Hint } from '../../base/hint.ts';
+import { shellQuote } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';
 import { clientListingOf, describeOtherKey } from '../../server/etcd/client-listing.ts';
@@ -22,19 +24,28 @@ export async function readEtcdClientKey(
   return deriveKeyPair((await readKeyFile(file, 'client')).secretKey).publicKey;
 }
 
-/** Judges by the newest configuration, from the node's log or from `proven`, because a starting node learns both. */
+function newerOf(first: Configuration, second: Configuration): Configuration {
+  return first.epoch > second.epoch ? first : second;
+}
+
+/** Judges by the newest configuration, from the node's files or from `proven`, because a starting node learns both. */
 export function checkEtcdClient(
-  { directory, self }: NodeUnderDiagnosis,
+  { directory, self, known }: NodeUnderDiagnosis,
   publicKey: Uint8Array | null,
   prediction: StartupDryRunResult,
   proven: Configuration,
 ): readonly DoctorFinding[] {
   if (publicKey === null) return [];
-  const logged = prediction.type === 'opens' ? prediction.configuration : proven;
-  const configuration = logged.epoch > proven.epoch ? logged : proven;
-  switch (clientListingOf(configuration, self, publicKey)) {
-    case 'listed':
-      return [];
+  const logged = prediction.type === 'opens' ? prediction.configuration : known.configuration;
+  const stored = newerOf(logged, known.configuration);
+  switch (clientListingOf(newerOf(stored, proven), self, publicKey)) {
+    case 'listed': {
+      if (clientListingOf(stored, self, publicKey) !== 'other-key') return [];
+      const text = `only the peers know that the cluster lists ${clientKeyFile(directory, self)}, so the node refuses to start if they answer late`;
+      const advice: Hint = ({ program }) =>
+        `run: ${program} join ${shellQuote(directory)} --from ADDRESS/FINGERPRINT`;
+      return [warningFinding(CHECK, text, advice)];
+    }
     case 'no-client': {
       const text = `the cluster lists no client ${self}, so the etcd port stays closed`;
       const advice = `list the key in ${clientKeyFile(directory, self)} with client add, or omit --etcd if this node only votes`;
