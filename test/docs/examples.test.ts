@@ -51,7 +51,9 @@ function moduleOf({ text }: Block): string {
 }
 
 const CLIENT_COMMAND =
-  /^(?:(?:npx )?tangaroa (?:put|get|delete|increment|scan|txn|import|export|status)\b|echo |printf )/u;
+  /^(?:npx )?tangaroa (?:put|get|delete|increment|scan|txn|import|export|status)\b/u;
+/** Makes a command's input. These examples run on the real machine, so the file must be in the working directory. */
+const INPUT = /^(?:echo|printf) [^>&|]*(?:> [\w.]+ &&$|\| tangaroa )/u;
 
 interface Step {
   readonly command: string;
@@ -70,7 +72,7 @@ function stepsOf({ language, text }: Block): readonly Step[] {
 
 function isForClient(block: Block): boolean {
   const lines = stepsOf(block).flatMap(({ command }) => command.trim().split('\n'));
-  return lines.every((line) => CLIENT_COMMAND.test(line.trimStart()));
+  return lines.every((line) => [CLIENT_COMMAND, INPUT].some((kind) => kind.test(line.trimStart())));
 }
 
 /** Removes numbers, because revisions and counters depend on earlier writes. */
@@ -141,4 +143,10 @@ test.each(shells.filter(isForClient))('$place runs, and prints what it shows', a
     const { stdout } = await run('bash', ['-c', script], { cwd: cluster.cwd, env });
     if (output !== null) expect(withoutNumbers(stdout), command).toBe(withoutNumbers(output));
   }
+});
+
+test("no example that runs here changes this machine's files or services", () => {
+  const texts = shells.filter(isForClient).map(({ text }) => text);
+  expect(texts.filter((text) => text.includes('printf '))).not.toEqual([]);
+  expect(texts.filter((text) => /> *\/(?!dev\/null)|systemctl/u.test(text))).toEqual([]);
 });
