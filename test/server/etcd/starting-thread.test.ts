@@ -28,9 +28,9 @@ function beforeThreadListens(action: () => Promise<unknown>): () => boolean {
     thread.once('exit', () => (isRunning = false));
     onTestFinished(async () => void (await thread.terminate()));
     const emit = thread.emit.bind(thread);
-    vi.spyOn(thread, 'emit').mockImplementation((event, ...details) => {
-      if (details[0]?.type !== 'listening') return emit(event, ...details);
-      void action().then(() => emit(event, ...details));
+    vi.spyOn(thread, 'emit').mockImplementation((event, detail?: { type?: string }) => {
+      if (detail?.type !== 'listening') return emit(event, detail);
+      void action().then(() => emit(event, detail));
       return true;
     });
   });
