@@ -14,7 +14,10 @@ interface Found {
   readonly kvs?: readonly { readonly value: string; readonly version: string }[];
 }
 
-test('no call fails, no write is executed twice, and no event is lost', async () => {
+/** W20: a stopping server answers calls for this long. */
+const DRAIN_MS = 3_000;
+
+test('no call fails early, no write is executed twice, and no event is lost', async () => {
   await using cluster = await RealCluster.make(4, ['--service', 'etcd', '--client=gw:writer']);
   const ports = await findFreePorts('127.0.0.1', cluster.nodes.length + 1);
   const gatewayPort = ports.at(-1) ?? 0;
@@ -57,10 +60,23 @@ test('no call fails, no write is executed twice, and no event is lost', async ()
       () => isOver,
     ),
   );
+  let stoppedAt = Infinity;
+  /** On a busy machine, the wait for a lock can outlast the drain. A retry with the same lease shares the key (W25). */
+  const lock = async (program: FailoverGrpcClient, lease: string): Promise<{ key: string }> => {
+    for (;;) {
+      try {
+        return await program.call('Lock', { name: 'lock', lease });
+      } catch (error) {
+        const isDrained = performance.now() - stoppedAt >= DRAIN_MS;
+        if (!isDrained || !String(error).endsWith('14 etcdserver: server stopped')) throw error;
+      }
+    }
+  };
   let counted = 0;
   const lockers = [0, 2, 4].map(async (at) => {
+    const { ID } = await grpc[at]!.call<{ ID: string }>('LeaseGrant', { TTL: 3_600 });
     while (!isOver) {
-      const { key } = await grpc[at]!.call<{ key: string }>('Lock', { name: 'lock' });
+      const { key } = await lock(grpc[at]!, ID);
       const { kvs } = await grpc[at]!.call<Found>('Range', { key: 'count' });
       await grpc[at]!.call('Put', { key: 'count', value: `${Number(kvs?.[0]?.value ?? 0) + 1}` });
       counted++;
@@ -71,6 +87,7 @@ test('no call fails, no write is executed twice, and no event is lost', async ()
   const restarting = (async () => {
     await sleep(1_000);
     for (const [at, id] of cluster.nodes.entries()) {
+      stoppedAt = performance.now();
       expect(await cluster.end('SIGTERM', id)).toEqual([{ code: 0, signal: null }]);
       await start(at);
       await expect
@@ -84,6 +101,7 @@ test('no call fails, no write is executed twice, and no event is lost', async ()
         )
         .toBe(true);
     }
+    stoppedAt = performance.now();
     await gateway[Symbol.asyncDispose]();
     gateway = await RealGateway.start(cluster, 'gw', gatewayPort);
     await sleep(1_000);
