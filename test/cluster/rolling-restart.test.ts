@@ -14,10 +14,10 @@ interface Found {
   readonly kvs?: readonly { readonly value: string; readonly version: string }[];
 }
 
-/** W20: a stopping server answers calls for this long. */
+/** W20: a stopping server answers calls for this long. The source's value is not used, so that a shorter drain fails. */
 const DRAIN_MS = 3_000;
 
-test('no call fails early, no write is executed twice, and no event is lost', async () => {
+test('no call fails but a Lock that outlasts the drain, no write is executed twice, and no event is lost', async () => {
   await using cluster = await RealCluster.make(4, ['--service', 'etcd', '--client=gw:writer']);
   const ports = await findFreePorts('127.0.0.1', cluster.nodes.length + 1);
   const gatewayPort = ports.at(-1) ?? 0;
@@ -60,14 +60,14 @@ test('no call fails early, no write is executed twice, and no event is lost', as
       () => isOver,
     ),
   );
-  let stoppedAt = Infinity;
+  let stopBeganAt = Infinity;
   /** On a busy machine, the wait for a lock can outlast the drain. A retry with the same lease shares the key (W25). */
   const lock = async (program: FailoverGrpcClient, lease: string): Promise<{ key: string }> => {
     for (;;) {
       try {
         return await program.call('Lock', { name: 'lock', lease });
       } catch (error) {
-        const isDrained = performance.now() - stoppedAt >= DRAIN_MS;
+        const isDrained = performance.now() - stopBeganAt >= DRAIN_MS;
         if (!isDrained || !String(error).endsWith('14 etcdserver: server stopped')) throw error;
       }
     }
@@ -87,7 +87,7 @@ test('no call fails early, no write is executed twice, and no event is lost', as
   const restarting = (async () => {
     await sleep(1_000);
     for (const [at, id] of cluster.nodes.entries()) {
-      stoppedAt = performance.now();
+      stopBeganAt = performance.now();
       expect(await cluster.end('SIGTERM', id)).toEqual([{ code: 0, signal: null }]);
       await start(at);
       await expect
@@ -101,7 +101,7 @@ test('no call fails early, no write is executed twice, and no event is lost', as
         )
         .toBe(true);
     }
-    stoppedAt = performance.now();
+    stopBeganAt = performance.now();
     await gateway[Symbol.asyncDispose]();
     gateway = await RealGateway.start(cluster, 'gw', gatewayPort);
     await sleep(1_000);
