@@ -19,6 +19,7 @@ const COMMITS = {
   '0.13.0': 'e30c723277983ad3c3fb261cda1e0b93bd47e2fd',
   '0.14.0': 'b2ae5f467f6bd0f834b7efda3162c44969a81325',
   '0.15.0': '7db1aa4b59fe1137d5b6c8ad9f49477d7dbb5888',
+  '0.16.0': '38d04d83ae2a978e1692c747cba7596add471bd6',
 };
 
 export const EARLIER_VERSIONS = Object.keys(COMMITS) as readonly (keyof typeof COMMITS)[];

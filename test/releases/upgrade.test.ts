@@ -127,6 +127,7 @@ async function underLoad(
 /** Each supported release, newest first, and what its audit says of the upgraded log. */
 const RELEASES = [
   ['0.15.0', 'matches a replay of the log'],
+  ['0.16.0', 'matches a replay of the log'],
   ['0.14.0', 'matches a replay of the log'],
   ['0.13.0', 'matches a replay of the log'],
   ['0.12.0', 'matches a replay of the log'],
