@@ -39,6 +39,7 @@ export * from './api.ts';
 export { revisionIndex, revisionOrder } from './answers.ts';
 export { formatRevision, keyText, parseRevision } from './readable.ts';
 export type { ChangeOptions, ChangeStep, SubmitChangeOptions } from './admin/reconfigurer.ts';
+export type { Lock, LockOptions, LockSignal } from './locks/lock.ts';
 export type { Sealer } from './sealing/sealer.ts';
 export type { Joining } from './admin/joining.ts';
 export type { ChangeTexts, SignedChange } from './admin/signed-change.ts';

@@ -3,12 +3,23 @@ import { limits } from '../base/limits.ts';
 import { decodeCommand } from '../key-value/command.ts';
 import type { AdmissionWindow, WaitingCall } from './admission.ts';
 import type { CommandType, DecodedReply } from './answers.ts';
-import type { ClientOptions } from './ports.ts';
+import type { CallOptions, ClientOptions } from './ports.ts';
 import { notSentError, type TangaroaError } from './errors.ts';
 import { queueFullError } from './error-messages.ts';
 import type { WaitingCaller } from './deadlines.ts';
 import { requireSealedValues } from './refusals.ts';
 import type { Sealer } from './sealing/sealer.ts';
+
+const URGENT = Symbol('urgent');
+
+/** C15: marks a call of a lock that must not wait behind this client's backlog. Programs cannot set this mark. */
+export function urgent(options: CallOptions): CallOptions {
+  return Object.assign({ [URGENT]: true }, options);
+}
+
+export function isUrgent(options: CallOptions | undefined): boolean {
+  return options !== undefined && URGENT in options;
+}
 
 /** Whether a repeated command shares its request with others. */
 type RetryMode = 'batched' | 'alone';
@@ -64,7 +75,10 @@ export class CommandQueue<
   #commands = new Set<C>();
   /** Commands that are sent first, each in its own request, because their answers did not fit into a shared one. */
   readonly #alone = new Set<C>();
-  /** Commands that were answered with `busy` (A7), or voided (C2). They precede new ones, at most `#busyPerRequestMax` in a request. */
+  /**
+   * Commands that were answered with `busy` (A7), were voided (C2), or are urgent (C15). They precede new ones, at most
+   * `#busyPerRequestMax` in a request.
+   */
   readonly #busy = new Set<C>();
   /** C14: commands that later ones have overtaken. Sending them would reverse the order, so they await their timeout. */
   readonly #overtaken = new Set<C>();

@@ -35,7 +35,12 @@ const MISTAKES: readonly (readonly [string, (client: AnyClient) => unknown])[] =
   ['get: key is not valid Unicode', (c) => c.get('\ud800')],
   ['put: value must be a string, a Uint8Array, or a counter as a big', (c) => c.put('k', 5)],
   ['put: unexpected argument 4', (c) => c.put('k', 'v', {}, { timeoutMs: 5 })],
-  ['increment: by must be a bigint such as 5n, not the number 1', (c) => c.increment('k', 1)],
+  ['increment: by must be a safe integer or a bigint', (c) => c.increment('k', 1.5)],
+  ['such as 5 or 5n, not the number 9007199254740992', (c) => c.increment('k', 2 ** 53)],
+  [
+    'then[0].by must be a safe integer or a bigint',
+    (c) => c.transaction({ then: [{ type: 'increment', key: 'k', by: -(2 ** 53) }] }),
+  ],
   [
     'unknown field "timeout": the known fields are timeoutMs, signal,',
     (c) => c.delete('k', { timeout: 5 }),

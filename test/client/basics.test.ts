@@ -19,6 +19,14 @@ describe('operations', () => {
     expect(typeof got.index).toBe('bigint');
   });
 
+  test('an increment takes a safe integer', async () => {
+    const { client, clock } = await clusterWithSession();
+    const by = Number.MAX_SAFE_INTEGER;
+    expect((await clock.until(client.increment('n', by))).value).toBe(BigInt(by));
+    const answer = client.transaction({ then: [{ type: 'increment', key: 'n', by: 1 - by }] });
+    expect((await clock.until(answer)).results).toMatchObject([{ value: 1n }]);
+  });
+
   test('delete, increment and transaction return what they did', async () => {
     const { cluster, client } = await clusterWithSession();
     const { clock } = cluster;

@@ -138,6 +138,8 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
   ],
   'client.scanPage': [{ prefix: 'a' }, { ...read, limit: 5 }],
   'client.watch': [{ prefix: 'a' }, { signal: options.signal, timeoutMs: options.timeoutMs }],
+  'client.lock': [key, { ...options, ttlMs: 5_000, value: 'v' }],
+  'client.tryLock': [key, { ...options, ttlMs: 5_000, value: 'v' }],
   'client.propose': ['command', options],
   'client.read': ['query', read],
   'client.status': ['n1', options],

@@ -29,7 +29,7 @@ import type { LeaderTracker } from '../connection/leader-tracker.ts';
 import type { ClientLink } from '../connection/link.ts';
 import type { ClientComponentDeps } from '../shared-deps.ts';
 import type { CancelReason } from '../deadlines.ts';
-import { CommandQueue, rejectUnsealedWrites, type QueuedCommand } from '../queue.ts';
+import { CommandQueue, isUrgent, rejectUnsealedWrites, type QueuedCommand } from '../queue.ts';
 import { ReceiptCollector } from './receipts.ts';
 import type { NodeQuerySender } from '../reads/local-reads.ts';
 import { requireSealedValues } from '../refusals.ts';
@@ -143,10 +143,9 @@ export class RequestPipeline {
       const wantsReceipt = options?.receipt === true;
       if (wantsReceipt && !this.#deps.identity.trust.verifies)
         throw notSentError('no-receipt', 'the cluster runs plain Raft, whose nodes sign nothing');
-      this.#waiting.checkCapacity(
-        bytes.length,
-        options?.timeoutMs ?? this.#deps.deadlines.defaultMs,
-      );
+      const overtakes = isUrgent(options);
+      const timeoutMs = options?.timeoutMs ?? this.#deps.deadlines.defaultMs;
+      if (!overtakes) this.#waiting.checkCapacity(bytes.length, timeoutMs);
       const resolve = (reply: DecodedReply): void => {
         try {
           answer(toAnswerOrReject(type, reply, { bytes, client: this.#deps.identity.client }));
@@ -159,7 +158,7 @@ export class RequestPipeline {
       const leave = (why: CancelReason): TangaroaError => this.#leave(command, why);
       const caller = this.#deps.deadlines.begin(options, { resolve, reject, leave }, sinceMs);
       const command: QueuedCommand = { type, bytes, caller, wantsReceipt };
-      this.#waiting.add(command);
+      this.#waiting.add(command, overtakes ? 'batched' : undefined);
       this.#flushSoon();
     });
   }

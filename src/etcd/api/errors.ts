@@ -156,6 +156,8 @@ export function asEtcdError(error: unknown): EtcdError | null {
     case 'diverged':
     case 'incompatible':
     case 'invalid-argument':
+    case 'lock-lost':
+    case 'locked':
     case 'no-expiry':
     case 'no-receipt':
     case 'not-sealed':
