@@ -257,6 +257,31 @@ test('W21: a watch that lacks a key continues once it arrives, and blocks no oth
   stream.cancel();
 });
 
+test('W21: the rest of a page is read again if a key for it was missing', async () => {
+  await using stage = await openSealed();
+  let files = [sealingKeys('a', 'two')];
+  const sealing = changingSealer(() => files);
+  await using other = await EtcdApiFixture.open(
+    null,
+    () => stage.node.client,
+    () => stage.node,
+    sealing,
+  );
+  // The previous values of the deletions end each batch early.
+  const large = ['b1', 'b2', 'b3'];
+  for (const key of large) await stage.put(key, 'v'.repeat(600_000));
+  await stage.put('a1', 'y');
+  for (const key of large) await stage.call('DeleteRange', { key });
+  const stream = other.stream('Watch');
+  stream.send({ create_request: { key: 'a', range_end: 'c', start_revision: 5, prev_kv: true } });
+  await stream.next();
+  await stage.put('c', 'later');
+  await other.put('a2', 'z');
+  files = [...files, sealingKeys('a', 'one')];
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { value: 'y' } }, {}] });
+  stream.cancel();
+});
+
 test('W21: a watch ends before a forged value', async () => {
   await using stage = await openSealed();
   await using keyless = await EtcdApiFixture.open(

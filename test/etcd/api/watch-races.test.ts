@@ -106,3 +106,43 @@ test('W12: progress names no revision before the one from which a watch begins',
   await stage.put('b', '2');
   expect(await stream.next()).toMatchObject({ header: { revision: '3' }, watch_id: '-1' });
 });
+
+/** Deletes eight large values, each in its own revision, from revision 10 on. */
+async function deleteLargeValues(stage: EtcdApiFixture): Promise<void> {
+  const keys = Array.from({ length: 8 }, (_, at) => `large/${at}`);
+  for (const key of keys) await stage.put(key, 'v'.repeat(600_000));
+  for (const key of keys) await stage.call('DeleteRange', { key });
+}
+
+const DELETIONS = { key: 'large/', range_end: 'large0', start_revision: 10, prev_kv: true };
+
+test('W12: a watch whose previous values need many responses reuses its page of the history', async () => {
+  let reads = 0;
+  await using stage = await open((query, usual) => {
+    if (query.type === 'history' && query.from.revision < 18) reads++;
+    return usual();
+  });
+  await deleteLargeValues(stage);
+  reads = 0;
+  const stream = await watch(stage, DELETIONS);
+  for (let at = 0; at < 8; at++)
+    expect(await stream.next()).toMatchObject({ events: [{ prev_kv: { key: `large/${at}` } }] });
+  // If its stream is full at the end of the page, the watch reads the last write again.
+  expect(reads).toBeLessThanOrEqual(2);
+});
+
+test('W12: a watch gets nothing from the rest of a page that was compacted meanwhile', async () => {
+  const gate = new Gate();
+  await using stage = await open(async (query, usual) => {
+    const answer = await usual();
+    if (query.type === 'writes' && !gate.isReached) await gate.pass();
+    return answer;
+  });
+  await deleteLargeValues(stage);
+  const stream = await watch(stage, DELETIONS);
+  await gate.reached();
+  await stage.call('Compact', { revision: 15 });
+  gate.open();
+  expect(await stream.next()).toMatchObject({ events: [{ kv: { key: 'large/0' } }] });
+  expect(await stream.next()).toMatchObject({ canceled: true, compact_revision: '15' });
+});

@@ -18,6 +18,7 @@ import { readHistoryBatch, type HistoryBatch } from './history.ts';
 import { LaggingWatches } from './lagging.ts';
 import { sendWatchEvents } from './sender.ts';
 import type { WatchOutbox } from './outbox.ts';
+import { UnfinishedBatches } from './unfinished-batches.ts';
 import type { EtcdWatch } from './watch.ts';
 
 /** The interval between progress notifications for an idle watch that has requested them. */
@@ -56,6 +57,7 @@ export class WatchHub {
   #reading = 0;
   readonly #synced: WatchGroup;
   readonly #lagging: LaggingWatches;
+  readonly #unfinished = new UnfinishedBatches();
   readonly #streams = new WeakMap<WatchOutbox, StreamState>();
   /** W21: the watches that wait for a sealing key, each with the function that cancels its retry timer. */
   readonly #held = new Map<EtcdWatch, () => void>();
@@ -142,7 +144,10 @@ export class WatchHub {
     watch.isOver = true;
     if (this.#watches.delete(watch)) this.#keyBytes -= keyBytesOf(watch.options.keys);
     watch.onRemoved?.(watch);
-    if (this.#watches.size === 0) this.#deps.state.follow(false);
+    if (this.#watches.size === 0) {
+      this.#deps.state.follow(false);
+      this.#unfinished.clear();
+    }
     watch.group?.delete(watch);
     const { blocked, unsettled } = this.#streamOf(watch.outbox);
     blocked.delete(watch);
@@ -243,7 +248,9 @@ export class WatchHub {
   /** Reads the next batch of a group; null if it was compacted. The watches that needed it are then cancelled. */
   async #read(group: WatchGroup): Promise<HistoryBatch | null> {
     try {
-      return await readHistoryBatch(this.#deps.state, group.next);
+      const { state } = this.#deps;
+      const rest = await this.#unfinished.take(state, group.next);
+      return rest ?? (await readHistoryBatch(state, group.next));
     } catch (error) {
       if (!(error instanceof EtcdError && error.code === GRPC_STATUS.OUT_OF_RANGE)) throw error;
       const { compacted } = await this.#deps.state.ask({ type: 'state' }, 'known');
@@ -278,6 +285,7 @@ export class WatchHub {
         else this.#refuse(watch, write);
       },
     });
+    if (group.next < batch.to && this.#watches.size > 0) this.#unfinished.keep(batch);
   }
 
   #detach(watch: EtcdWatch): StreamState {
