@@ -53,6 +53,41 @@ test('clients and test clusters work under fake timers, and afterwards', async (
   expect(out).toBe('not-deterministic\n');
 });
 
+/** Runs a program with an etcd node, after a module with the source `preloaded`. */
+async function runEtcdNode(preloaded: string): Promise<string> {
+  await using cluster = await RealCluster.make(1, ['--service=etcd']);
+  const [port] = await findFreePorts('127.0.0.1', 1);
+  const options = { store: cluster.dataDirectory(cluster.nodes[0]!), etcd: `127.0.0.1:${port}` };
+  const source = `import { writeSync } from 'node:fs';
+    import { createServer } from 'node:net';
+    import { isMainThread, parentPort } from 'node:worker_threads';
+    ${preloaded}`;
+  const preload = `--import=data:text/javascript,${encodeURIComponent(source)}`;
+  const program = `import { startNode } from '${LIBRARY}';
+    try {
+      const node = await startNode(${JSON.stringify(options)});
+      console.log((await fetch('http://${options.etcd}/version')).status);
+      await node.stop();
+    } catch (error) {
+      console.log(error.message);
+    }`;
+  return await run(program, NODE.toSpliced(1, 0, preload));
+}
+
+test('an etcd node starts under --input-type, and its thread keeps the flags of the program', async () => {
+  const out = await runEtcdNode(`
+    if (!isMainThread) writeSync(1, 'preloaded\\n');
+    parentPort?.postMessage({ other: true });`);
+  expect(out).toBe('preloaded\n200\n');
+});
+
+test('a preloaded module that listens in each thread gets advice that works', async () => {
+  const [port] = await findFreePorts('127.0.0.1', 1);
+  const listen = `createServer().listen(${port}, '127.0.0.1').unref();`;
+  expect(await runEtcdNode(listen)).toMatch(/EADDRINUSE.*isMainThread/u);
+  expect(await runEtcdNode(`if (isMainThread) ${listen}`)).toBe('200\n');
+});
+
 test('L1: Deno has no channel binding, and connects only to a node whose certificate it trusts', async ({
   skip,
 }) => {
