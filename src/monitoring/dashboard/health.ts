@@ -6,6 +6,7 @@ export type HealthLevel = 'well' | 'worn' | 'lost';
 
 export function healthLevelOf(overview: ClusterOverview): HealthLevel {
   const { stalled, reserve, notReady, leader, diverged } = overview;
+  if (overview.starting) return 'worn';
   if (stalled !== null) return 'lost';
   const isShort = reserve.mayStop <= 0 || reserve.healthy < reserve.voters;
   const isAbnormal =
@@ -25,6 +26,7 @@ export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
   const level = healthLevelOf(overview);
   if (level === 'well') return 'All is well';
+  if (overview.starting) return `${node} is starting`;
   if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
   if (level === 'lost') return `Writes are failing, as ${node} sees it`;
   const faulty = faultyIn(overview);
@@ -122,15 +124,13 @@ function certificateTexts({
 }
 
 function describeTolerance({ node, reserve, protocol }: ClusterOverview): string {
-  const { mayStop, mayLie, healthy } = reserve;
+  const { mayStop, mayLie, healthy, voters } = reserve;
   if (mayStop < 0) return `${mayStop === -1 ? 'One' : -mayStop} of them must come back`;
+  const [more, other] = healthy < voters ? ['more ', 'other '] : ['', ''];
   if (mayStop === 0)
-    return `No other voter may fail: all ${healthy} that ${node} reaches are needed`;
-  const stops = mayStop === 1 ? 'One more voter may crash' : `${mayStop} more voters may crash`;
-  if (protocol === 'raft') return `${stops}; none may lie`;
-  if (mayLie === mayStop)
-    return mayLie === 1
-      ? 'One more voter may fail, or lie'
-      : `${mayLie} more voters may fail, or lie`;
-  return `${stops}, and ${mayLie === 0 ? 'none' : mayLie} may lie`;
+    return `No ${other}voter may fail: all ${healthy} that ${node} reaches are needed`;
+  const some = mayStop === 1 ? `One ${more}voter` : `${mayStop} ${more}voters`;
+  if (protocol === 'raft') return `${some} may crash; none may lie`;
+  if (mayLie === mayStop) return `${some} may fail, or lie`;
+  return `${some} may crash, and ${mayLie === 0 ? 'none' : mayLie} may lie`;
 }

@@ -1,7 +1,7 @@
 /** Derives events by comparing two successive views of a cluster, so that each change is reported once. */
 import { groupDigits } from '../../base/text.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
-import type { ClusterOverview } from './overview.ts';
+import type { ClusterOverview, MemberOverview } from './overview.ts';
 
 /**
  * The kinds of events:
@@ -37,8 +37,8 @@ export function clusterEventsBetween(
   before: ClusterOverview | null,
   changes: readonly string[] = [],
 ): readonly ClusterEvent[] {
-  const members = now.members.flatMap(({ id, state, fault }): readonly ClusterEvent[] => {
-    const was = before?.members.find((member) => member.id === id)?.state ?? 'up';
+  const members = now.members.flatMap(({ id, fault }): readonly ClusterEvent[] => {
+    const [state, was] = [reportedState(now, id), reportedState(before, id)];
     if (state === was) return [];
     const text = state === 'up' ? `${id} is up again` : `${id} ${fault}`;
     return [{ type: 'member', text, detail: { node: id, state } }];
@@ -65,10 +65,20 @@ export function clusterEventsBetween(
     ...termEvents(now, before, changes),
     ...members,
     ...exchanges,
-    ...writeEvents(now.stalled, before?.stalled ?? null),
+    ...writeEvents(reportedStall(now), reportedStall(before)),
     ...evidence,
     ...diverged,
   ];
+}
+
+/** A starting node has not reached its peers yet, so their silence means nothing. */
+function reportedState(overview: ClusterOverview | null, id: string): MemberOverview['state'] {
+  const state = overview?.members.find((member) => member.id === id)?.state ?? 'up';
+  return state === 'silent' && overview?.starting === true ? 'up' : state;
+}
+
+function reportedStall(overview: ClusterOverview | null): ClusterDiagnosis | null {
+  return overview === null || overview.starting ? null : overview.stalled;
 }
 
 function writeEvents(

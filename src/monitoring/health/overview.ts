@@ -87,6 +87,8 @@ export interface ClusterOverview extends ReportedFields {
   readonly dashboards: readonly { readonly node: NodeId; readonly url: string }[];
   /** Explains why nothing is committed. Null if entries are committed, or can be. */
   readonly stalled: ClusterDiagnosis | null;
+  /** Whether the node has just started, and has not been ready yet. A stall is then no alarm. */
+  readonly starting: boolean;
   /** Reasons why clients should not use this node. Empty if it is ready. */
   readonly notReady: readonly string[];
   readonly members: readonly MemberOverview[];
@@ -145,6 +147,7 @@ export function buildOverview(
     lacksKeysFor: [],
     dashboards: [],
     stalled,
+    starting: false,
     notReady: notReadyReasons(report, view, stalled, backlogOf(report, view, earlier)),
     members: members.map(({ id, address, publicKey }) => ({
       id,

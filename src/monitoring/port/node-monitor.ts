@@ -31,6 +31,8 @@ export interface MonitoredNode {
 const POLL_MS = 500;
 /** A cluster counts as stalled after this many polls without progress. Commits take less time even under load. */
 const STALLED_POLLS = 3;
+/** Nodes that start together get this many polls to connect and elect a leader. */
+const START_POLLS = 20;
 
 export type NodeMonitorOptions = Pick<ClusterOverview, 'cluster' | 'protocol'>;
 
@@ -44,6 +46,7 @@ export class NodeMonitor {
   #views: readonly ClusterView[] = [];
   /** A node may learn of a configuration some polls before its core enters that epoch. */
   #reportedConfiguration: Configuration | null = null;
+  #startPollsLeft = START_POLLS;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: NodeMonitorOptions) {
@@ -80,8 +83,12 @@ export class NodeMonitor {
     const view = clusterViewFromOneNode(report, membership());
     this.#views = [...this.#views, view].slice(-STALLED_POLLS);
     const own = buildOverview(report, view, this.#views[0] ?? view, this.#options);
+    if (own.notReady.length === 0) this.#startPollsLeft = 0;
+    const starting = this.#startPollsLeft > 0;
+    if (starting) this.#startPollsLeft--;
     const overview = {
       ...own,
+      starting,
       lacksKeysFor: lacksKeysFor?.() ?? [],
       dashboards: dashboards?.() ?? [],
       notReady: [...own.notReady, ...missing()],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
+import { describeHealth, healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
 import { buildOverview, type ClusterOverview } from '../../../src/monitoring/health/overview.ts';
 import { CONTRADICTION, viewOf, type ReportOverrides } from '../health/reports.ts';
 
@@ -61,3 +61,17 @@ test('the headline accuses only a member that is faulty, and only if there is ev
   expect(healthHeadline({ ...convicted, evidence: [] })).toBe(degraded);
   expect(healthHeadline({ ...convicted, members: HEALTHY.members })).toBe(degraded);
 });
+
+test.for([
+  [4, 4, 1, 'One voter may fail, or lie'],
+  [7, 7, 2, '2 voters may fail, or lie'],
+  [7, 6, 1, 'One more voter may fail, or lie'],
+  [2, 2, 0, 'No voter may fail'],
+  [4, 3, 0, 'No other voter may fail'],
+] as const)(
+  'of %i voters, %i are healthy, and %i may stop: %s',
+  ([voters, healthy, mayStop, text]) => {
+    const reserve = { voters, healthy, quorum: healthy - mayStop, mayStop, mayLie: mayStop };
+    expect(describeHealth({ ...HEALTHY, reserve })).toContain(text);
+  },
+);

@@ -4,6 +4,7 @@ import { clusterEventsBetween } from '../../../src/monitoring/health/events.ts';
 import { NodeMonitor } from '../../../src/monitoring/port/node-monitor.ts';
 import { FakeMonitoredNode, NAMES } from '../port/admin-port-fixture.ts';
 import { CONTRADICTION } from './reports.ts';
+import { healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
 
 test('an outage is reported when it begins and when it ends', () => {
   const node = new FakeMonitoredNode();
@@ -83,4 +84,43 @@ test('a term that begins with a change of the configuration names it', () => {
     'term 5 began with a change: 2 administrators must sign a change',
     'term 5 began',
   ]);
+});
+
+/** Starts a monitor of a node that reaches no peer. */
+function startAlone() {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const [node, monitor] = [new FakeMonitoredNode(), new NodeMonitor(NAMES)];
+  const alone = {
+    missing: { node2: { forMs: 2_000 }, node3: { forMs: 2_000 }, node4: { forMs: 2_000 } },
+  };
+  node.said = alone;
+  const { mock } = vi.spyOn(monitor.events, 'publish');
+  monitor.begin(node, (error) => expect.fail(String(error)));
+  const alarms = () =>
+    mock.calls.map(([{ type }]) => type).filter((type) => type === 'writes' || type === 'member');
+  const headline = () => healthHeadline(monitor.latest!.overview);
+  return { node, monitor, alone, alarms, headline };
+}
+
+test('an ordinary start raises no alarm, but an outage right after it does', () => {
+  const { node, monitor, alone, alarms, headline } = startAlone();
+  vi.advanceTimersByTime(3_000);
+  expect(headline()).toBe('node1 is starting');
+  expect(monitor.latest?.overview.notReady).not.toEqual([]);
+  node.said = {};
+  vi.advanceTimersByTime(1_000);
+  expect([alarms(), headline()]).toEqual([[], 'All is well']);
+  node.said = alone;
+  vi.advanceTimersByTime(500);
+  expect(alarms()).toContain('writes');
+});
+
+test('a node that finds no quorum raises the alarm after ten seconds', () => {
+  const { alarms, headline } = startAlone();
+  vi.advanceTimersByTime(9_500);
+  expect(alarms()).toEqual([]);
+  vi.advanceTimersByTime(500);
+  expect(alarms()).toEqual(['member', 'member', 'member', 'writes']);
+  expect(headline()).toBe('No quorum, as node1 sees it');
 });
