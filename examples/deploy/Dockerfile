@@ -2,7 +2,8 @@
 FROM node:26-slim AS build
 WORKDIR /opt/tangaroa
 COPY . .
-RUN npm ci && npm prune --omit=dev --ignore-scripts
+# COPY keeps the modes of the clone, and a strict umask would hide this file from the image's user.
+RUN chmod 644 package.json && npm ci && npm prune --omit=dev --ignore-scripts
 
 FROM node:26-slim
 WORKDIR /opt/tangaroa

@@ -1,4 +1,5 @@
 # Four nodes on one machine, with Prometheus and Grafana, to try everything. In this folder:
+#   chmod a+r prometheus.yaml grafana.yaml ../../docs/alerts.yaml ../../docs/grafana.json
 #   docker compose build && docker compose up --detach
 #   docker compose exec n1 tangaroa put greeting 'kia ora'
 # The nodes share a volume here. On separate machines, each has only its own directory.

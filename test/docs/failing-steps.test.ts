@@ -14,7 +14,7 @@ import { Folder } from '../examples/folder.ts';
 import { recipeOf } from './blocks.ts';
 
 const RECORDED =
-  'tangaroa npx runuser systemctl useradd chown ssh scp git npm ln timeout curl docker kubectl install etcdctl';
+  'tangaroa npx runuser systemctl useradd chown chmod ssh scp git npm ln timeout curl docker kubectl install etcdctl';
 /** These do their work, unless they are the step that fails. */
 const REAL = '. printf sed cp tar mkdir mv';
 

@@ -14,8 +14,14 @@ const PUBLISH = `git init --quiet /opt/origin && cd /opt/origin && cp -r /build/
 for release in first second newest; do echo $release > release && git add . &&
   git -c user.name=test -c user.email=test@example.org commit --message $release && git tag $release; done`;
 
-/** The commands wait longer than usual, because all hosts share the processors of one machine. */
-const PROFILE = 'export TANGAROA_TIMEOUT=1m ETCDCTL_COMMAND_TIMEOUT=20s\n';
+/**
+ * The commands wait longer than usual, because all hosts share the processors of one machine. The umask is that of a
+ * hardened server.
+ */
+const PROFILE = 'umask 077\nexport TANGAROA_TIMEOUT=1m ETCDCTL_COMMAND_TIMEOUT=20s\n';
+
+/** Fails if a recipe has changed the umask of the reader's shell. */
+export const KEEPS_UMASK = 'test "$(umask)" = 0077';
 
 /** What etcdctl prints after a put. It may also log its retries. */
 const OK: unknown = expect.stringMatching(/^OK$/mu);
@@ -89,10 +95,8 @@ export class Installation implements AsyncDisposable {
   }
 
   async install(machines: readonly number[]): Promise<void> {
-    await this.onEach(
-      machines,
-      (await this.choose('first')) + this.operator.recipe('tutorial', 'git clone'),
-    );
+    const recipe = this.operator.recipe('tutorial', 'git clone');
+    await this.onEach(machines, `${await this.choose('first')}${recipe}\n${KEEPS_UMASK}`);
   }
 
   async startService(machines: readonly number[]): Promise<void> {

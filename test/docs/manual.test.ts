@@ -10,7 +10,7 @@ import { findTool } from '../../scripts/test/tools.mjs';
 import { hasCapability } from '../support/capabilities.ts';
 import { companyAuthority, companyCertificate } from './company.ts';
 import { canSimulateHosts } from './hosts.ts';
-import { FOUNDERS, Installation, WAIT } from './installation.ts';
+import { FOUNDERS, Installation, KEEPS_UMASK, WAIT } from './installation.ts';
 import type { Feature } from './marks.ts';
 import { PROGRAMS, TypedCommands, WORKSTATION, type Operator } from './operator.ts';
 import { read, sectionOf } from './pages.ts';
@@ -223,7 +223,7 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     }
     for (const [done, at] of site.voters.entries()) {
       const [, pid] = (await running(at)).split('\n');
-      await operator.typeOn(at, (await site.choose('second')) + recipe);
+      await operator.typeOn(at, `${await site.choose('second')}${recipe}\n${KEEPS_UMASK}`);
       expect(await running(at)).toMatch(new RegExp(`^second\n(?!${pid}\n)`, 'u'));
       expect(await ask('tangaroa increment upgraded')).toBe(`${done + 1}`);
     }
@@ -276,7 +276,7 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
 
   test.for(once)('a copy into an existing directory is reported at the start', async () => {
     const inner = `${DATA}/n1`;
-    const copy = `mkdir ${inner} && touch ${inner}/node.key`;
+    const copy = `mkdir ${inner} && touch ${inner}/node.key && chown -R tangaroa: ${DATA}`;
     await operator.typeOn(1, `${copy} && systemctl restart tangaroa && rm -r ${inner}`);
     const warning = await operator.typeOn(1, 'grep nested-directory /var/log/journal');
     expect(warning).toContain(`the data directory ${inner} is inside ${DATA},`);
