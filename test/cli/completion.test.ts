@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { run } from './fake-world.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { Folder } from '../examples/folder.ts';
 
 /** Command lines, and the suggestions for their last word. */
 const SUGGESTIONS = {
@@ -36,6 +37,19 @@ test('bash completes commands, subcommands, flags and the values of flags', asyn
       .join(''),
   );
 });
+
+test.for(['restore', 'status --cluster'])(
+  'bash completes whole file names after %s',
+  async (line, { skip }) => {
+    skipWithout(skip, 'bash');
+    using folder = new Folder();
+    for (const name of ['my backup', 'my*']) folder.write(name, '');
+    const { out } = await run(['completion', 'bash']);
+    const call = `COMP_WORDS=(tangaroa ${line} my); COMP_CWORD=${line.split(' ').length + 1}; _tangaroa; printf '%s\\n' "\${COMPREPLY[@]}"`;
+    const printed = execFileSync('bash', ['-c', `${out}\n${call}`], { cwd: folder.path });
+    expect(String(printed).trim().split('\n').sort()).toEqual(['my backup', 'my*']);
+  },
+);
 
 test('every known shell has a script, and others are refused', async () => {
   expect((await run(['completion', 'zsh'])).out).toMatch(/^#compdef tangaroa\n/u);

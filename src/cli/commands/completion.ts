@@ -66,10 +66,11 @@ function bashCase({ path, words, options }: Entry): string {
 function bashValueCases(entries: readonly Entry[]): string {
   const cases = entries.flatMap(({ path, options }) =>
     options.flatMap((option) => {
-      const source = valueOf(option, '-f', (words) => `-W ${quote(words)}`);
-      const reply = `COMPREPLY=($(compgen ${source} -- "$current")); return`;
+      const choices = (words: string): string =>
+        `COMPREPLY=($(compgen -W ${quote(words)} -- "$current"))`;
+      const reply = valueOf(option, '_tangaroa_files "$current"', choices);
       const patterns = flagNames(option).map((flag) => quote(`${path.join(' ')} ${flag}`));
-      return source === '' ? [] : [`    ${patterns.join('|')}) ${reply} ;;`];
+      return reply === '' ? [] : [`    ${patterns.join('|')}) ${reply}; return ;;`];
     }),
   );
   return cases.join('\n');
@@ -77,6 +78,11 @@ function bashValueCases(entries: readonly Entry[]): string {
 
 function bash(entries: readonly Entry[]): string {
   return `# bash completion for tangaroa: source <(tangaroa completion bash)
+_tangaroa_files() {
+  local name
+  COMPREPLY=()
+  while IFS= read -r name; do COMPREPLY+=("$name"); done < <(compgen -f -- "$1")
+}
 _tangaroa() {
   local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD-1]}
   local command='' word words='' flags='' i
@@ -94,7 +100,7 @@ ${entries.map(bashCase).join('\n')}
   esac
   if [[ $current == -* ]]; then COMPREPLY=($(compgen -W "$flags" -- "$current"))
   elif [[ -n $words ]]; then COMPREPLY=($(compgen -W "$words" -- "$current"))
-  else COMPREPLY=($(compgen -f -- "$current")); fi
+  else _tangaroa_files "$current"; fi
 }
 complete -o filenames -F _tangaroa tangaroa
 `;
