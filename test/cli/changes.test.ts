@@ -3,7 +3,18 @@
  *
  * @module-tag long
  */
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
@@ -410,6 +421,25 @@ describe('several administrators', () => {
     expect(first.err).toContain('signed by root: client shop is writer\n');
     for (const { err } of [first, second])
       expect(err).toMatch(/^clients\.shop\.publicKey +- +[0-9a-f]{32}$/mu);
+  });
+
+  test('sign through links and pipes, which stay', async () => {
+    const [file, link, pipe] = [stage.path('a.json'), stage.path('link'), stage.path('pipe')];
+    await stage.out('client', 'add', 'shop', '--output', file, '--key', 'root');
+    const first = readFileSync(file, 'utf8');
+    const sign = (...args: string[]) => stage.out('change', 'sign', '--key', 'alice', ...args);
+    const signed = await sign(file, '--output', '-');
+    symlinkSync('a.json', link);
+    await sign(link);
+    expect([lstatSync(link).isSymbolicLink(), readFileSync(file, 'utf8')]).toEqual([true, signed]);
+    // Like /dev/stdout, which a failing test must not replace.
+    symlinkSync('/dev/fd/1', stage.path('stdout'));
+    writeFileSync(file, first);
+    expect(await sign(file, '--output', stage.path('stdout'))).toBe(signed);
+    execFileSync('mkfifo', [pipe]);
+    const [printed] = await Promise.all([sign(pipe), writeFile(pipe, first)]);
+    expect([lstatSync(pipe).isFIFO(), printed]).toEqual([true, signed]);
+    expect(await sign('--help')).toMatch(/default:\s+the\s+file\s+itself/u);
   });
 
   test('sign separate copies of one file', async () => {

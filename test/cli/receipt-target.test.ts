@@ -23,6 +23,7 @@ import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { prepareReceiptWriter } from '../../src/cli/output/receipt-target.ts';
 import { fakeEnvironment } from './fake-world.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { writeNamedFile } from '../../src/cli/output/named-file.ts';
 
 let cwd = '';
 const at = (name: string): string => path.join(cwd, name);
@@ -83,6 +84,13 @@ test('a pipe stays, also behind a link', async ({ skip }) => {
   } finally {
     closeSync(pipe);
   }
+});
+
+test('a link to standard output continues what the command has printed', async () => {
+  symlinkSync('/dev/fd/1', at('stdout'));
+  const { out } = fakeEnvironment({});
+  await writeNamedFile(at('stdout'), LINE, out);
+  expect([lstatSync(at('stdout')).isSymbolicLink(), out.text()]).toEqual([true, LINE]);
 });
 
 test('if nothing can be written, the error comes before anything is sent', async () => {

@@ -1,12 +1,12 @@
 /** Writes receipts to the file that `--receipt` names. */
 import { constants } from 'node:fs';
-import { access, lstat, stat, writeFile } from 'node:fs/promises';
+import { access, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { Option } from 'commander';
 import type { Provenance } from '../../client/api.ts';
-import { replaceFile } from '../../platform/replace-file.ts';
-import { CliError, isSystemError, wrapSystemError } from '../cli-error.ts';
+import { CliError, wrapSystemError } from '../cli-error.ts';
 import type { CliContext } from '../command.ts';
+import { isReplaceable, writeNamedFile } from './named-file.ts';
 
 export interface ReceiptFlags {
   readonly receipt?: string;
@@ -14,19 +14,6 @@ export interface ReceiptFlags {
 
 export function receiptFlag(): Option {
   return new Option('--receipt <file>', 'also write a proof that anybody can verify');
-}
-
-/**
- * Whether the receipt may replace the file: only a regular file, or one that does not exist. Replacing a link or a
- * device, such as `/dev/stdout`, would destroy it.
- */
-async function isReplaceable(file: string): Promise<boolean> {
-  try {
-    return (await lstat(file)).isFile();
-  } catch (error) {
-    if (isSystemError(error, 'ENOENT')) return true;
-    throw error;
-  }
 }
 
 type WriteReceipt = (answer: Provenance) => Promise<void>;
@@ -55,13 +42,10 @@ export async function prepareReceiptWriter(
   } catch (error) {
     throw wrapSystemError(`write ${name}`, error);
   }
-  // A regular file is replaced atomically, so that a web server never serves half a receipt. Other targets are written
-  // in place, as by a shell's `>`.
   return async ({ receipt = '' }) => {
     const line = `${receipt}\n`;
     try {
-      const replace = await isReplaceable(file);
-      await (replace ? replaceFile(file, line) : writeFile(file, line));
+      await writeNamedFile(file, line, cli.out);
     } catch (error) {
       await cli.err.write(line);
       const known = wrapSystemError(`write ${name}`, error);
