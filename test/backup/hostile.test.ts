@@ -117,7 +117,7 @@ describe('a directory', () => {
     await createSealingKeyFile(at('kv'), 'acme/');
     await stage.do('restore', at('kv'), '--to', at('first'));
     const advice = await stage.fail(9, ...restoring('kv'), '--cluster', at('first'));
-    const [, advised = '', key = ''] = /--cluster (\S+) --key (\S+),/u.exec(advice) ?? [];
+    const [, advised = '', key = ''] = /--cluster (\S+) --key '?([^',]+)'?,/u.exec(advice) ?? [];
     mkdirSync(at('empty'));
     cpSync(at('kv/genesis.json'), at('empty/genesis.json'));
     const folder = advised.replace('FOLDER', at('empty'));

@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { expect, it } from 'vitest';
 import { ALPN_WITHOUT_CERTIFICATES } from '../../src/network/tls/channel.ts';
+import { skipWithout } from '../support/capabilities.ts';
 import { once, until } from '../support/wait.ts';
 import { initiator, useNetworkFixture, type NetworkFixture } from './harness.ts';
 
@@ -21,7 +22,10 @@ it('L2: a node reads no second request after one that leaves the connection open
   expect(answers.match(/HTTP\/1\.1/gu)).toHaveLength(1);
 });
 
-it('L1: a node tells apart two connections from one port to two of its addresses', async () => {
+it('L1: a node tells apart two connections from one port to two of its addresses', async ({
+  skip,
+}) => {
+  skipWithout(skip, 'loopback addresses besides 127.0.0.1');
   const node = await stage.node('gamma', { host: '0.0.0.0', port: 0 });
   const { port } = node.links.address;
   const dial = (host: string, localPort = 0): Socket =>

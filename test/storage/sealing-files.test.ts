@@ -26,6 +26,7 @@ import {
 import { formatSealingFile } from '../../src/wire/sealing-file.ts';
 import { sealerOf, sealingKey, sealingKeys } from '../support/sealing.ts';
 import { useTempDirectory } from './fixtures.ts';
+import { shellQuote } from '../../src/base/text.ts';
 
 let directory: string;
 useTempDirectory((fresh) => (directory = fresh));
@@ -166,7 +167,7 @@ test('refuses a file that others may read, or that is damaged, and names it', as
   const { path } = await createSealingKeyFile(directory, 'acme/');
   await chmod(path, 0o644);
   expect(() => openSealer(directory)).toThrow(KeyFileError);
-  expect(() => openSealer(directory)).toThrow(`run: chmod 600 ${path}`);
+  expect(() => openSealer(directory)).toThrow(`run: chmod 600 ${shellQuote(path)}`);
   await chmod(path, 0o600);
   await writeFile(path, 'x');
   expect(() => openSealer(directory)).toThrow('Copy it again from another machine');
