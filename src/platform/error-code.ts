@@ -1,3 +1,5 @@
+import { constants } from 'node:os';
+import { getSystemErrorMap } from 'node:util';
 import { formatHint, withHint, type Hint } from '../base/hint.ts';
 import { isError } from '../base/text.ts';
 
@@ -8,11 +10,20 @@ export function causesOf(error: unknown): readonly Error[] {
   return causes;
 }
 
+/** The name and the meaning of each `errno`. Node.js may lack those of a full quota. */
+export function systemErrors(): ReadonlyMap<number, readonly [name: string, meaning: string]> {
+  return new Map(getSystemErrorMap()).set(-constants.errno.EDQUOT, [
+    'EDQUOT',
+    'disk quota exceeded',
+  ]);
+}
+
 /** The stable codes of Node's and LevelDB's errors (`ENOENT`, `LEVEL_LOCKED`), including those of causes. */
 export function errorCodes(error: unknown): readonly string[] {
-  return causesOf(error).flatMap((cause) =>
-    'code' in cause && typeof cause.code === 'string' ? [cause.code] : [],
-  );
+  return causesOf(error).flatMap((cause) => {
+    if ('errno' in cause && cause.errno === -constants.errno.EDQUOT) return ['EDQUOT'];
+    return 'code' in cause && typeof cause.code === 'string' ? [cause.code] : [];
+  });
 }
 
 /** The code of the error, or else of its first cause that has one. */

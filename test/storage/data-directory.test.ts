@@ -1,4 +1,5 @@
 import { chmod, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { constants } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
@@ -27,6 +28,7 @@ import {
 } from './fixtures.ts';
 import { keysOf, put } from '../../scripts/lib/fixtures/records.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { wrapSystemError } from '../../src/cli/cli-error.ts';
 
 let parent: string;
 let path: string;
@@ -235,6 +237,39 @@ describe('errors of the disk', () => {
     expect(described.code).toBe(code);
     expect(described.message).toMatch(/^\/data\/n1: .+\(.+\)$/u);
     expect(described.cause).toBe(error);
+  });
+
+  test.for([
+    withCode('EIO', 'EIO: i/o error, read'),
+    withCode('LEVEL_IO_ERROR', 'IO error: 000005.ldb: Input/output error'),
+    withCode('LEVEL_IO_ERROR', 'IO error: 000005.ldb: I/O error'),
+  ])('D6: a state is rebuilt after "$message", and a log gets advice', (error) => {
+    expect(toDatabaseError('state', '/data/n1', error).code).toBe('data-damaged');
+    const { code, message } = toDatabaseError('log', '/data/n1', error);
+    expect(code).toBe('disk-failed');
+    expect(message).toContain('replace the disk, and let the node rejoin');
+  });
+
+  test('D6: a state is rebuilt if Node.js finds a directory in place of a file', async () => {
+    const error = await readFile(import.meta.dirname).catch((thrown: unknown) => thrown);
+    expect(toDatabaseError('state', '/data/n1', error).code).toBe('data-damaged');
+  });
+
+  test('a full quota is a full disk, although Node.js has no name for it', () => {
+    const errno = -constants.errno.EDQUOT;
+    const name = `Unknown system error ${errno}`;
+    const error = Object.assign(withCode(name, `${name}: ${name}, write`), {
+      errno,
+      syscall: 'write',
+    });
+    expect(toDiskError('/data/n1', error)).toMatchObject({
+      code: 'disk-full',
+      message: expect.stringMatching(/full.*\(EDQUOT: disk quota exceeded, write\)$/u) as string,
+    });
+    expect(wrapSystemError('write a', error)).toMatchObject({
+      code: 'edquot',
+      message: 'cannot write a: disk quota exceeded (EDQUOT)',
+    });
   });
 
   test('D6: a log that a file system cannot map into memory is not damaged, and is left alone', () => {

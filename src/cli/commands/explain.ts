@@ -1,5 +1,4 @@
 /** `tangaroa explain`: prints the meaning of error codes. Each meaning is defined beside its code in the source. */
-import { getSystemErrorMap } from 'node:util';
 import { pushAll } from '../../base/collections.ts';
 import { BACKUP_ERRORS } from '../../backup/backup-error.ts';
 import { CLIENT_ERRORS } from '../../client/errors.ts';
@@ -9,6 +8,7 @@ import { RESULT_ERRORS } from '../../machine/error-result.ts';
 import { DIAGNOSIS_CODES } from '../../monitoring/health/diagnosis.ts';
 import { LISTEN_ERRORS } from '../../network/address.ts';
 import { TLS_ERRORS } from '../../network/tls/credentials.ts';
+import { systemErrors } from '../../platform/error-code.ts';
 import { REPLICA_HOST_FAILURES } from '../../replica/failure.ts';
 import { DISK_ERRORS } from '../../storage/disk-error.ts';
 import { KEY_FILE_ERRORS } from '../../storage/key-files.ts';
@@ -61,7 +61,7 @@ function explain(cli: CliContext, code: string | undefined): Promise<void> {
 
 /** Ignores case, because messages end with `(EACCES)`, and JSON errors have `eacces`. */
 function explainSystemCode(code: string | undefined): readonly string[] {
-  const known = [...getSystemErrorMap().values()].filter(([name]) => name === code?.toUpperCase());
+  const known = [...systemErrors().values()].filter(([name]) => name === code?.toUpperCase());
   return known.map((row) => `errors of the operating system:\n${rowOf(row)}`);
 }
 
