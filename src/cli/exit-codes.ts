@@ -29,7 +29,7 @@ export const EXIT_CODE_MEANINGS: Readonly<Record<ExitCodeName, string>> = {
   'not-found': '`get`: there is no such key; `evidence`: there is no such evidence',
   'condition-failed': '`txn`: a comparison did not hold; the `else` operations were applied',
   unavailable:
-    'no quorum, or overloaded: try again later; the message says whether a write may still be applied',
+    'no quorum, or overloaded: try again later. With --json, the `outcome` of the error is `unknown` if a write may still be applied, and `not-applied` if it will not',
   refused: 'the cluster refused: unknown key, missing role, another cluster',
   environment:
     'a local problem: a port taken, a directory not writable, a file that exists already, a key or directory in use. A supervisor may restart a node that ended with it',

@@ -8,6 +8,7 @@ import '../machine/scan-sequencer.ts';
 import type { DirectoryOptions, NodeOptions, StartDeps } from '../server/node-options.ts';
 import type { RunningNode } from '../server/node.ts';
 import type { RestoredGenesis, RestoreOptions } from '../server/restore/restore-cluster.ts';
+import { refuseSecretsInNodeOptions, refuseSecretsInRestore } from './secret-options.ts';
 
 /**
  * Starts a node in this process.
@@ -19,6 +20,7 @@ export async function startNode(
   deps: StartDeps = {},
 ): Promise<RunningNode> {
   checkArguments('startNode', arguments);
+  refuseSecretsInNodeOptions(options);
   const node = await import('../server/node.ts');
   return node.startNode(options, deps);
 }
@@ -34,6 +36,7 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<RestoredGenesis> {
   checkArguments('restore', arguments);
+  refuseSecretsInRestore(sources, options);
   const { restoreCluster } = await import('../server/restore/restore-cluster.ts');
   return restoreCluster(sources, options);
 }

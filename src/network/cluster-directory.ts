@@ -11,6 +11,7 @@ import {
   DEFAULT_CLIENT_NAME,
   KeyFileError,
   readKeyFile,
+  refuseSecretAsKeyFile,
   unreadableKeyError,
 } from '../storage/key-files.ts';
 import {
@@ -24,7 +25,7 @@ import { clientCertificateFile, nodeTlsFiles } from './certificates/files.ts';
 import { CredentialsReader, TlsError, type TlsCredentials } from './tls/credentials.ts';
 import { isCertificateValidAt } from './tls/expiry.ts';
 import type { NodeTlsOptions } from './tls/node-tls.ts';
-import { readFileIfExists } from '../storage/disk-error.ts';
+import { readFileIfExists, refuseSecretAsDirectory } from '../storage/disk-error.ts';
 import { readGenesis } from '../storage/data-directory.ts';
 import { openSealer } from '../storage/sealing-files.ts';
 
@@ -37,6 +38,8 @@ import { openSealer } from '../storage/sealing-files.ts';
 export async function readCluster(location: string, client?: string): Promise<NodeClientOptions> {
   checkArguments('readCluster', arguments);
   const directory = basename(location) === 'genesis.json' ? dirname(location) : location;
+  refuseSecretAsDirectory(directory);
+  if (client !== undefined) refuseSecretAsKeyFile(client, clientKeyFile(directory, client));
   const names = await listClientKeyNames(directory).catch((error: unknown) => {
     throw unreadableKeyError(join(directory, CLIENTS_DIRECTORY), error);
   });

@@ -1,5 +1,7 @@
-import { chmod, chown, readFile, stat, symlink, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { chmod, chown, open, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { toDiskFullErrorOrElse } from '../../src/storage/disk-error.ts';
@@ -146,8 +148,8 @@ describe('key files', () => {
   );
 
   test.for([
-    [[0], /run as root: chmod 640 \S+$/u],
-    [[1_000], /run as root: chown 1000 \S+ && chmod 600 \S+$/u],
+    [[0], /run as root: chmod 640 [^&]+node\.key'?$/u],
+    [[1_000], /run as root: chown 1000 (.+node\.key'?) && chmod 600 \1$/u],
   ] as const)(
     'the advice on a public file of root leaves it readable to a user with the groups %j',
     async ([groups, advice], { skip }) => {
@@ -160,6 +162,29 @@ describe('key files', () => {
       await expect(readKeyFile(path, 'node')).rejects.toThrow(advice);
     },
   );
+
+  test('a key comes from a pipe, also slowly and in pieces', async () => {
+    execFileSync('mkfifo', [path]);
+    const text = formatKeyFile(key, nativeDigest);
+    const writer = await open(path, 'r+');
+    const reading = readKeyFile(path, 'node');
+    for (const piece of [text.slice(0, 40), text.slice(40)]) {
+      await writer.write(piece);
+      await sleep(50);
+    }
+    // A pipe drops its content if the writer closes it before a reader has opened it.
+    await using _reader = await open(path, 'r');
+    await writer.close();
+    expect(await reading).toEqual(key);
+    await expect(readKeyFile(path, 'node')).rejects.toThrow('is an empty pipe');
+  });
+
+  test('an endless pipe is no key', async () => {
+    execFileSync('mkfifo', [path]);
+    await using writer = await open(path, 'r+');
+    await writer.write('x'.repeat(2_000));
+    await expect(readKeyFile(path, 'node')).rejects.toThrow('Check the command that writes');
+  });
 
   test('a missing file, a key of the wrong kind, or no regular file', async () => {
     expect(await codeOf(readKeyFile(path, 'node'))).toBe('key-missing');

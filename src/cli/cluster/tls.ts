@@ -2,8 +2,10 @@
  * Finds the certificates that a command uses: the files that flags name, or those next to the genesis document and the
  * key.
  */
+import { statSync } from 'node:fs';
 import path from 'node:path';
 import type { ClientTls } from '../../network/client-transport.ts';
+import { clientCertificateFile } from '../../network/certificates/files.ts';
 import { findClientTlsFiles } from '../../network/certificates/install.ts';
 import { CredentialsReader, TlsError, type TlsFiles } from '../../network/tls/credentials.ts';
 import { CliError } from '../cli-error.ts';
@@ -46,11 +48,11 @@ export async function loadClientTls(
   reader: CredentialsReader = new CredentialsReader(),
 ): Promise<ClientTls | undefined> {
   if (flags.plain === true) return undefined;
-  const found = await findClientTlsFiles(
-    directory,
-    name,
-    flags.keyFile.replace(KEY_FILE_SUFFIX, '.pem'),
-  );
+  // Nothing lies beside a pipe, and opening it again would wait for another writer.
+  const beside = statSync(flags.keyFile, { throwIfNoEntry: false })?.isFIFO()
+    ? clientCertificateFile(directory, name)
+    : flags.keyFile.replace(KEY_FILE_SUFFIX, '.pem');
+  const found = await findClientTlsFiles(directory, name, beside);
   const tlsCa = flags.tlsCa ?? found.ca ?? undefined;
   if (tlsCa === undefined && flags.tlsCert === undefined) return undefined;
   const tlsCert = flags.tlsCert ?? found.own ?? undefined;

@@ -5,7 +5,7 @@ import { Option } from 'commander';
 import { equalBytes, toHex } from '../../base/bytes.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { publicKeyProblem } from '../../crypto/key.ts';
-import { KeyFileError, readKeyFile, writeKeyFile } from '../../storage/key-files.ts';
+import { readKeyOfAnyKind, writeKeyFile } from '../../storage/key-files.ts';
 import { nativeDigest, deriveKeyPair } from '../../platform/native-crypto.ts';
 import { deriveClientId } from '../../wire/configuration.ts';
 import type { KeyFile, KeyKind } from '../../wire/key-file.ts';
@@ -35,16 +35,6 @@ function fieldsOf({ kind, name, secretKey }: KeyFile): Fields {
 
 function printKey(cli: CliContext<JsonFlags>, fields: Fields): Promise<void> {
   return printResult(cli, fields, formatFields(fields));
-}
-
-async function readAnyKey(file: string): Promise<KeyFile> {
-  try {
-    return await readKeyFile(file, 'client');
-  } catch (error) {
-    if (error instanceof KeyFileError && error.code === 'key-wrong-kind')
-      return readKeyFile(file, 'node');
-    throw error;
-  }
 }
 
 function describeKeyOwner(key: KeyFile, { configuration }: ClusterFiles): string {
@@ -84,7 +74,7 @@ async function generate(cli: CliContext<GenerateFlags>, file: string): Promise<v
 }
 
 async function show(cli: CliContext<JsonFlags>, file: string): Promise<void> {
-  const key = await readAnyKey(path.resolve(cli.cwd, file));
+  const key = await readKeyOfAnyKind(path.resolve(cli.cwd, file), 'client');
   await printKey(cli, { file, ...fieldsOf(key) });
 }
 
@@ -92,7 +82,7 @@ async function check(
   cli: CliContext<Partial<ClusterFlags> & JsonFlags>,
   file: string,
 ): Promise<void> {
-  const key = await readAnyKey(path.resolve(cli.cwd, file));
+  const key = await readKeyOfAnyKind(path.resolve(cli.cwd, file), 'client');
   const fault = publicKeyProblem(deriveKeyPair(key.secretKey).publicKey);
   if (fault !== null)
     throw new CliError('damaged', `${file}: the public key ${fault}`, { code: 'bad-key' });

@@ -1,5 +1,6 @@
 /** The one way by which the warnings of a command leave, so that no output format can drop them. */
 import { pushAll } from '../../base/collections.ts';
+import { hideSecretKeys } from '../../base/secret-text.ts';
 import type { OutputSink } from '../runtime.ts';
 
 /**
@@ -50,7 +51,7 @@ export class WarningQueue {
 }
 
 export function formatWarning(text: string): string {
-  return `warning: ${text}`;
+  return `warning: ${hideSecretKeys(text)}`;
 }
 
 /** The failure of a command with `--json`, whose error is the `cause`. */
