@@ -106,7 +106,7 @@ export async function createNode(
   const { host } = await createHost({
     data,
     machine,
-    machineName: service.name,
+    program: service,
     layout: new SnapshotRangeTracker(),
     loaded: hasLostEntries ? { ...loaded, recover: lost } : loaded,
     knownEpochs: loaded.epochs.copy(),

@@ -1,6 +1,7 @@
-/** Warns of environment variables that may be meant for another command. They still apply, because scripts may rely on them. */
+/** Finds environment variables that may be meant for another command. Most still apply, because scripts may rely on them. */
 import type { Command } from 'commander';
 import { quoteValue } from '../base/text.ts';
+import { CliError } from './cli-error.ts';
 import {
   envVariableName,
   readBooleanVariable,
@@ -81,6 +82,17 @@ const WRITING_COMMANDS: readonly string[] = [
 export function fullCommandName(command: Command): string {
   const { parent } = command;
   return parent?.parent ? `${fullCommandName(parent)} ${command.name()}` : command.name();
+}
+
+/** A11: `init` reads the same variable, and a switch cannot be undone. Call this after `applyEnvVariables`. */
+export function refuseStrayVariables(command: Command): void {
+  const isStray = command.getOptionValueSource('machineVersion') === 'env';
+  if (!isStray || fullCommandName(command) !== 'change set') return;
+  throw new CliError(
+    'usage',
+    'environment variable TANGAROA_MACHINE_VERSION is set, but may be meant for init, and a switch cannot be undone. To switch, pass --machine-version; otherwise unset the variable',
+    { code: 'bad-variable' },
+  );
 }
 
 /** Call this after `applyEnvVariables`. */

@@ -78,7 +78,7 @@ export class NodeParty {
     const { host } = await createHost({
       ...parts,
       sizes,
-      machineName: service.name,
+      program: service,
       status: () => ({}),
     });
     party.host = host;

@@ -31,6 +31,7 @@ const HARMLESS: Readonly<Record<string, string>> = {
   host: 'it always names the host of nodes',
   port: 'it always names the port of the first node',
   tls: 'it always makes certificates',
+  'machine-version': 'change set refuses the variable',
   name: 'it only names something new',
   output: 'it only names a new file',
   wait: 'it only changes how long a command waits',

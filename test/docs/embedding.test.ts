@@ -36,8 +36,8 @@ test('they compile under strict', async () => {
   expect(await folder.run(tsc, ...flags.split(' '), ...names)).toBe('');
 });
 
-test('the machine passes its test', async () => {
-  expect(await folder.run('--test', '--test-reporter=tap')).toContain('# pass 1\n# fail 0');
+test('both versions of the machine pass their tests', async () => {
+  expect(await folder.run('--test', '--test-reporter=tap')).toContain('# pass 2\n# fail 0');
 });
 
 test('nodes and client run', async () => {

@@ -35,6 +35,14 @@ const THIRD = `import { Rejected } from 'tangaroa';
 import { bookings as old } from './bookings.js';
 export const bookings = { ...old, apply() { throw new Rejected('closed'); } };`;
 
+const PROGRAMS = {
+  first: programOf('node.js'),
+  both: programOf('node-2.js'),
+  'second-in-place': programOf('node.js').replace('bookings.js', 'bookings-2.js'),
+  'third-as-version-2': programOf('node-2.js').replace('bookings-2.js', 'bookings-3.js'),
+};
+type Program = keyof typeof PROGRAMS;
+
 const BOOK = '{"seat":"12A","name":"Ada"}';
 const CANCEL = '{"seat":"12A","cancel":true}';
 
@@ -64,11 +72,9 @@ const countStates = (client: TangaroaClient): Promise<number> =>
 async function startCluster(second: string, ...flags: string[]) {
   const folder = new Folder();
   onTestFinished(() => folder[Symbol.dispose]());
-  const versions = { 'bookings.js': FIRST, 'bookings-2.js': second, 'bookings-3.js': THIRD };
-  for (const [at, [name, text]] of Object.entries(versions).entries()) {
-    folder.write(name, text);
-    folder.write(`node-${at + 1}.js`, programOf('node.js').replace('bookings.js', name));
-  }
+  const machines = { 'bookings.js': FIRST, 'bookings-2.js': second, 'bookings-3.js': THIRD };
+  for (const [name, text] of Object.entries(machines)) folder.write(name, text);
+  for (const [name, text] of Object.entries(PROGRAMS)) folder.write(`${name}.js`, text);
   const timeouts = ['--election-timeout=3s', '--request-timeout=10s'];
   await folder.tangaroa('init', 'cluster', ...timeouts, ...flags, ...(await freeAddressFlags()));
   const open = async (name: string, cluster = 'cluster'): Promise<TangaroaClient> => {
@@ -78,13 +84,13 @@ async function startCluster(second: string, ...flags: string[]) {
     return client;
   };
   const stops = new Map<string, () => Promise<void>>();
-  const start = async (id: string, version: number, cluster = 'cluster'): Promise<void> => {
-    const args = [`node-${version}.js`, `${cluster}/${id}`];
+  const start = async (id: string, program: Program, cluster = 'cluster'): Promise<void> => {
+    const args = [`${program}.js`, `${cluster}/${id}`];
     stops.set(id, await folder.start(/listens on/u, args));
   };
-  const upgrade = async (id: string): Promise<void> => {
+  const upgrade = async (id: string, program: Program): Promise<void> => {
     await stops.get(id)!();
-    await start(id, 2);
+    await start(id, program);
   };
   /** Types commands of the manual into a shell, and returns all that they print. */
   const type = async (commands: string): Promise<string> => {
@@ -99,7 +105,7 @@ async function startCluster(second: string, ...flags: string[]) {
     });
     return stdout + stderr;
   };
-  await Promise.all(NODE_NAMES.map((id) => start(id, 1)));
+  await Promise.all(NODE_NAMES.map((id) => start(id, 'first')));
   const [admin, writer] = [await open('admin'), await open('writer')];
   await writer.propose(BOOK);
   const booked: string[] = [];
@@ -142,13 +148,18 @@ test(
       await type(fetching.replace('10.0.0.1:7101/FINGERPRINT', from));
       await expect(type('tangaroa start cluster/n5')).rejects.toThrow('Start it with the program');
       expect(existsSync(folder.of('cluster/node2/node.key'))).toBe(true);
-      await start('n5', 1);
+      await start('n5', 'first');
       await type('tangaroa change show --wait 1h');
       await expect.poll(() => existsSync(folder.of('cluster/node2/node.key'))).toBe(false);
     });
 
     const voters = ['n5', 'node1', 'node3', 'node4'];
-    for (const id of voters) await underLoad(() => upgrade(id));
+    for (const id of voters) await underLoad(() => upgrade(id, 'both'));
+    expect(await outcomeOf(admin.propose(CANCEL))).toBe('invalid');
+    await underLoad(() =>
+      type(/npx tangaroa change set --machine-version.*/u.exec(read('docs/embedding.md'))![0]),
+    );
+    expect(await type('tangaroa status')).toContain('version 2 of the state machine is in force');
     expect(await outcomeOf(writer.propose(CANCEL))).toBe('invalid');
     await admin.propose(CANCEL);
 
@@ -158,7 +169,7 @@ test(
       /```sh\n( +npx tangaroa backup last.*?) +```/su.exec(read('docs/embedding.md'))![1]!,
     );
     await folder.stop();
-    await Promise.all(voters.map((id) => start(id, 3, 'new')));
+    await Promise.all(voters.map((id) => start(id, 'third-as-version-2', 'new')));
     await type('tangaroa client role writer writer --cluster new');
     expect((await readCluster(folder.of('new'))).tls).toBeDefined();
     const restored = await open('writer', 'new');
@@ -178,10 +189,10 @@ test.for([
   ['one more read under that load', READS_A_RECORD, null],
   ['a new command that is sent early', SECOND, CANCEL],
 ] as const)(
-  '%s splits the nodes, and deleting their states heals that',
+  'with two codes under one number, %s splits the nodes, and deleting their states heals that',
   async ([, second, early]) => {
     const { folder, admin, writer, start, upgrade, type, fillEntries } = await startCluster(second);
-    for (const id of NODE_NAMES.slice(0, 2)) await upgrade(id);
+    for (const id of NODE_NAMES.slice(0, 2)) await upgrade(id, 'second-in-place');
     expect(await countStates(admin)).toBe(1);
     await (early === null ? fillEntries() : outcomeOf(admin.propose(early)));
     expect(await countStates(admin)).toBe(2);
@@ -190,7 +201,7 @@ test.for([
 
     await folder.stop();
     for (const id of NODE_NAMES) rmSync(folder.of(`cluster/${id}/state`), { recursive: true });
-    await Promise.all(NODE_NAMES.map((id) => start(id, 1)));
+    await Promise.all(NODE_NAMES.map((id) => start(id, 'first')));
     expect(await outcomeOf(writer.propose(BOOK))).toBe('taken');
     expect(await countStates(admin)).toBe(1);
     await backup();

@@ -12,3 +12,18 @@ test('the replicated counter makes its cluster, and continues after a restart', 
   expect(await folder.run(FILE, 'data/counter', `${port}`)).toBe('visit 1\n');
   expect(await folder.run(FILE)).toBe('visit 2\n');
 });
+
+test(
+  'the counter keeps its count, and its version after an upgrade',
+  { tags: 'long' },
+  async () => {
+    using folder = new Folder();
+    const [port] = await findFreePorts('127.0.0.1', 1);
+    expect(await folder.run(FILE, 'data/counter', `${port}`)).toBe('visit 1\n');
+    expect(await folder.run(FILE, '--upgrade')).toBe(
+      'version 2 is in force\nvisit 2, after one at an unknown time\n',
+    );
+    expect(await folder.run(FILE)).toMatch(/^visit 3, after one at 20\d\d-.*Z\n$/u);
+    expect(await folder.run(FILE, '--upgrade')).toMatch(/^visit 4, after one at 20/u);
+  },
+);

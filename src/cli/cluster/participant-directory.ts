@@ -215,8 +215,9 @@ export function describeCluster(
   ];
   const { name, protocol, service = 'key-value' } = document;
   const { administrators, epoch } = configuration;
+  const { machineVersion: _, ...unversioned } = configuration;
   const usual = {
-    ...configuration,
+    ...unversioned,
     limits: [],
     sealed: [],
     encrypted: false,

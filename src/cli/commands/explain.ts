@@ -70,7 +70,7 @@ const INDENT = 25;
 const WIDTH = 99;
 
 function rowOf([name, meaning]: readonly [string, string]): string {
-  return wrapText(meaning, WIDTH, `  ${name}`.padEnd(INDENT));
+  return wrapText(meaning, WIDTH, `  ${name} `.padEnd(INDENT));
 }
 
 const EXAMPLES = `

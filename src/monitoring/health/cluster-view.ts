@@ -380,3 +380,12 @@ function isLinkBroken({ reports }: ClusterView, from: NodeId, to: NodeId): boole
     isListed && !hasLiveLink(report, to) && (linkOutageTo(report, to)?.forMs ?? Infinity) >= GONE_MS
   );
 }
+
+/** A11: none for a node that does not answer. A report without the field stands for version 1. */
+export function reportedMachineVersions(
+  { reports }: Pick<ClusterView, 'reports'>,
+  id: NodeId,
+): readonly number[] {
+  const report = reports.get(id);
+  return report === undefined ? [] : (report.machineVersions ?? [1]);
+}

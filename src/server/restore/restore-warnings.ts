@@ -7,7 +7,11 @@ import { join, resolve } from 'node:path';
 import { describeOmittedEntries } from '../../backup/lost-writes.ts';
 import { BACKUP_PROOF_FILE, UNSIGNED_MACHINE_FILE_WARNING } from '../../backup/special-files.ts';
 import { formatAge, formatList, sanitizeRemoteText, shellQuote } from '../../base/text.ts';
-import { memberOf, type Configuration } from '../../consensus/model/configuration.ts';
+import {
+  machineVersionOf,
+  memberOf,
+  type Configuration,
+} from '../../consensus/model/configuration.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
 import {
@@ -56,6 +60,7 @@ export async function restoreWarnings(
     TANGAROA_RESTORED_LOG: await logWarnings(restore),
     TANGAROA_RESTORED_CLUSTER: [
       ...(hasMachine ? [] : machineWarnings(source)),
+      ...undoneSwitchWarnings(source),
       ...formatVersionWarnings(source),
       ...oldNodeWarnings(source),
       ...standbyWarnings(restore),
@@ -316,11 +321,21 @@ function plantedKeyWarnings({ secrets }: PlannedRestore): readonly string[] {
   );
 }
 
-function machineWarnings({ ownMachine }: RestoreSource): readonly string[] {
+function machineWarnings({ ownMachine, machineVersion }: RestoreSource): readonly string[] {
   if (ownMachine === undefined) return [];
+  const version = machineVersion === 1 ? '' : `version ${machineVersion} of `;
   return [
-    `only a program with the state machine "${sanitizeRemoteText(ownMachine)}" can start the new nodes. ${UNSIGNED_MACHINE_FILE_WARNING}`,
+    `only a program with ${version}the state machine "${sanitizeRemoteText(ownMachine)}" can start the new nodes. ${UNSIGNED_MACHINE_FILE_WARNING}`,
   ];
+}
+
+/** A11 */
+function undoneSwitchWarnings({ configuration, machineVersion }: RestoreSource): readonly string[] {
+  const named = machineVersionOf(configuration);
+  return warnIf(
+    named !== machineVersion,
+    `the new cluster begins with version ${machineVersion} of the state machine, because the source ends with the switch to version ${named}, which has executed nothing`,
+  );
 }
 
 /** W1, X4: a restored cluster has the newest format version, and earlier releases cannot read its genesis document. */

@@ -13,6 +13,7 @@ import { PathError } from '../../platform/error-code.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
 import {
+  isNewDataDirectory,
   readStateMachineName,
   STATE_MACHINE_NAME_FILE,
   openDataDirectory,
@@ -25,6 +26,7 @@ import { DamagedDatabaseError, toDiskError, DiskError } from '../../storage/disk
 import { LogError, LostEntriesError } from '../../storage/log-errors.ts';
 import { recoverLogAtStart } from '../catch-up/catch-up.ts';
 import { createNodeStateMachine } from '../machine/hosted-machine.ts';
+import { requireVersionInForce } from '../machine/needed-versions.ts';
 import { toStartupFailure } from '../node-failure.ts';
 import { openNodeFiles } from './node-files.ts';
 
@@ -89,13 +91,15 @@ async function openCopy(copy: string, identity: NodeKeysAndGenesis): Promise<Sta
   const { service = 'key-value' } = identity.genesis.document;
   // The name of the node's custom state machine, if it has one. A node that has never run is not bound to a state
   // machine yet.
-  const own = existsSync(join(copy, WRITE_COUNTER_FILE))
-    ? customStateMachineName(service, await readStateMachineName(copy, service))
-    : undefined;
+  const isNew = isNewDataDirectory(copy);
+  const own = isNew
+    ? undefined
+    : customStateMachineName(service, await readStateMachineName(copy, service));
   await using data = await openDataDirectory(copy, own, identity);
   const log = (): void => undefined;
   const machine = createNodeStateMachine(undefined, identity.genesis.document, { log });
   const files = await openNodeFiles(data, machine, { log });
+  if (!isNew && own === undefined) requireVersionInForce(machine, files.knownEpochs);
   let damage = data.damage.log ?? data.damage.state;
   let timeMs = 0;
   try {

@@ -250,3 +250,13 @@ test('`encrypted: null` from JavaScript keeps the encryption', () => {
   const edit = { type: 'set', deadAfterMs: 600_000, encrypted: null } as unknown as Edit;
   expect(after(edit, { ...PRESENT, encrypted: true }).encrypted).toBe(true);
 });
+
+test('A11: an edit raises the version of the state machine, and version 1 adds no field', () => {
+  const switched = after({ type: 'set', machineVersion: 2 });
+  expect(switched.machineVersion).toBe(2);
+  expect(refused({ type: 'set', machineVersion: 1 }, switched)).toContain('under a higher number');
+  expect(refused({ type: 'set', machineVersion: 2 }, switched)).toContain('nothing to change');
+  expect(refused({ type: 'set', machineVersion: 2.5 })).toContain('machineVersion');
+  const other = after({ type: 'set', deadAfterMs: 600_000, machineVersion: 1 });
+  expect(other).not.toHaveProperty('machineVersion');
+});

@@ -195,3 +195,14 @@ describe('G7: the transition to the next voters', () => {
     );
   });
 });
+
+test('A11: a change may skip versions of the state machine, but neither lowers nor drops one', () => {
+  const faultOf = (fields: Partial<Configuration>): string | null =>
+    configurationChangeProblem(
+      { ...present, machineVersion: 3 },
+      nextConfiguration(cluster, fields),
+    );
+  expect([faultOf({ machineVersion: 3 }), faultOf({ machineVersion: 7 })]).toEqual([null, null]);
+  for (const fields of [{ machineVersion: 2 }, {}])
+    expect(faultOf(fields)).toContain('versions only rise');
+});

@@ -51,3 +51,12 @@ test('G7, G9, G10: every configuration that nodes derive from a valid one, in on
   );
   expect(kinds.size).toBe(2);
 });
+
+test('A11: new voters, and a standby that replaces a dead or convicted voter, keep the version', () => {
+  fc.assert(
+    fc.property(accepted, (present) => {
+      for (const next of derivedFrom(present, present.voters[0]!))
+        expect(next.machineVersion).toBe(present.machineVersion);
+    }),
+  );
+});

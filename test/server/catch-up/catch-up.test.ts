@@ -1,10 +1,15 @@
 /** K4: tests a node whose log begins above its state, so that it installs a snapshot. */
 import { expect, test, vi } from 'vitest';
 import type { RecoveredState } from '../../../src/consensus/model/record.ts';
+import { EpochHistory } from '../../../src/crypto/epochs.ts';
+import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import type { LoadedLog } from '../../../src/replica/ports.ts';
 import type { DownloadedSnapshot } from '../../../src/replica/snapshots/ports.ts';
 import { NodeCatchUp, type NodeCatchUpDeps } from '../../../src/server/catch-up/catch-up.ts';
+import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
+import { immediateEpochProof, nextConfiguration, signedChange } from '../../support/changes.ts';
 
+const cluster = makeTestCluster(1);
 const INDEX = 9;
 
 /** A snapshot that a quorum has signed. */
@@ -35,6 +40,8 @@ async function writtenWith(known: DownloadedSnapshot, other: DownloadedSnapshot)
     data: { damage: { log: null }, forgetDamage: () => Promise.resolve() },
     loaded: { store: { base }, epochs: {}, recover },
     machine,
+    program: keyValueMachine(),
+    knownEpochs: new EpochHistory(cluster.genesis),
     clock: { every: () => () => undefined },
     log: () => undefined,
     entries: null,
@@ -43,7 +50,7 @@ async function writtenWith(known: DownloadedSnapshot, other: DownloadedSnapshot)
   };
   const catchUp = new NodeCatchUp(deps as unknown as NodeCatchUpDeps);
   await catchUp.run();
-  return { catchUp, written, resume, recover };
+  return { catchUp, written, resume, recover, knownEpochs: deps.knownEpochs };
 }
 
 test('K4: the state is written once, even if peers name the same snapshot meanwhile', async () => {
@@ -76,4 +83,14 @@ test('D6: a node checks its whole log after it has installed a state from below 
   const { recover } = await writtenWith(snapshot('known'), snapshot('older', INDEX - 1));
   expect(recover.mock.calls[0]?.[1]).toBeNull();
   expect(recover.mock.calls[1]?.[1]).toContain(`state is at entry ${INDEX - 1}`);
+});
+
+test('A11: a node installs no snapshot, which it would sign, once it lacks the version in force', async () => {
+  const known = snapshot('known');
+  const { catchUp, written, knownEpochs } = await writtenWith(known, snapshot('known'));
+  const next = nextConfiguration(cluster, { machineVersion: 2 });
+  knownEpochs.add(immediateEpochProof(cluster, signedChange(cluster, next)));
+  catchUp.take(snapshot('later', INDEX + 2));
+  await expect(catchUp.run()).rejects.toThrow('needs version 2');
+  expect(written).toEqual([known]);
 });

@@ -162,7 +162,7 @@ export class SimProcess {
     const { host, progress } = await createHost({
       data,
       machine,
-      machineName: service.name,
+      program: service,
       layout,
       loaded: { ...loaded, store, recover: this.#withSlowStart(loaded.recover) },
       knownEpochs: known,
