@@ -1,5 +1,6 @@
 /** All mutants. */
 import { GUARANTEE_MUTANTS } from './by-guarantees.ts';
+import { LOCK_MUTANTS } from './by-locks.ts';
 import { MESSAGE_MUTANTS } from './by-messages.ts';
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS } from './by-seeds.ts';
@@ -9,6 +10,7 @@ import type { Mutant } from './mutant.ts';
 export const MUTANTS: readonly Mutant[] = [
   ...SCENARIO_MUTANTS,
   ...SEED_MUTANTS,
+  ...LOCK_MUTANTS,
   ...TEST_MUTANTS,
   ...MESSAGE_MUTANTS,
   ...GUARANTEE_MUTANTS,

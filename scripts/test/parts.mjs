@@ -50,6 +50,7 @@ export const SEED_RUNS = [
   { name: 'catch-up seeds', flags: ['--catch-up'], usual: 4, full: 40 },
   { name: 'progress seeds', flags: ['--progress'], usual: 16, full: 100 },
   { name: 'covert seeds', flags: ['--covert'], usual: 24, full: 300 },
+  { name: 'lock seeds', flags: ['--locks'], usual: 6, full: 60 },
   // Nine consecutive seeds have each pending operation once. Each takes a minute.
   { name: 'schedules by term', flags: ['--terms=3'], usual: 2, full: 9 },
   { name: 'seeds of plain Raft', flags: ['--protocol=raft'], usual: 10, full: 41 },

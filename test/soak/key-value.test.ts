@@ -121,6 +121,7 @@ const OTHERS: Record<string, Operation> = {
       await changes.next();
     },
   },
+  'a lock': calling(async (client) => (await client.lock(`lock/${turn++}`)).release()),
   'a refused put': { run: () => failsWith(reader.put('key', VALUE), 'forbidden') },
   'a failed increment': calling((client) => failsWith(client.increment('key'), 'wrong-type')),
   'an invalid query': asking(Uint8Array.of(0x7f, ...VALUE)),

@@ -9,6 +9,7 @@ import { runCensorship } from './censorship/run.ts';
 import { drawCovertPlan } from './covert/plan.ts';
 import { runCovert } from './covert/run.ts';
 import { runUnderLoad, toLoadPlan } from './load-run.ts';
+import { drawLockPlan, runLockContenders } from './locks/run.ts';
 import type {
   SimCatchUpPlan,
   SimCensorshipPlan,
@@ -116,6 +117,13 @@ export const SIM_MODES: Readonly<Record<SimMode['name'], SimModeDefinition>> = {
     nodesMin: 4,
     plan: ({ storm, fixed, generator }) => drawCovertPlan(storm, fixed, generator),
     run: ({ play, seed, runtime }) => play((world) => runCovert(world, seed, runtime)),
+  },
+  locks: {
+    what: 'in every seed, programs compete for a lock during a storm, and its holders are paused or crash',
+    options: ['traitors', 'attacks', 'storm', 'changes', 'snapshots', 'without', 'shrink'],
+    nodesMin: 1,
+    plan: ({ storm, fixed, generator }) => drawLockPlan(storm, fixed, generator('locks')),
+    run: ({ play, seed }) => play((world) => runLockContenders(world, seed)),
   },
   terms: {
     what: 'every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3)',

@@ -171,7 +171,10 @@ export interface SimLoadPlan {
 
 /** What kind of run a seed is. `modes.ts` defines each. */
 export type SimMode =
-  | { readonly name: 'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' | 'covert' }
+  | {
+      readonly name:
+        'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' | 'covert' | 'locks';
+    }
   /** Searches the schedules of up to so many terms, or plays this one. */
   | { readonly name: 'terms'; readonly terms: number | Schedule };
 

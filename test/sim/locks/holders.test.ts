@@ -5,6 +5,7 @@ import { KEY, LONG, startLockCluster, ttlMs } from './lock-cluster.ts';
 
 test.each(['tangaroa', 'raft'] as const)(
   'C15: in %s, a guard passes across renewals, and a release leaves nothing',
+  LONG,
   async (protocol) => {
     const { sim, a, b, until, passes, countKeys } = await startLockCluster({ protocol });
     const lock = await until(a.lock(KEY, { ttlMs, value: 'host-a' }));

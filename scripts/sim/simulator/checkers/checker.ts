@@ -53,6 +53,8 @@ export const CHECKER_DESCRIPTIONS = {
   receipts: 'every receipt that a client gets proves its request to a third party (R3)',
   answers:
     'a client that accepts f+1 equal replies gets an answer to its request, and no call of the client library fails',
+  locks:
+    "with --locks: the guarded writes of two holders never interleave, tokens rise, and nobody takes, renews or frees another holder's lock (C15)",
   'etcd answers':
     'each response to an etcd client shows the state at the revision in its header, and is no staler than guaranteed; no write is executed twice',
   'etcd watches': 'a watch receives each event once, in order',
