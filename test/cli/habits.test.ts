@@ -1,6 +1,11 @@
-/** Commands warn of input that other programs would read differently, and obey it. */
+/** Habits from other programs work, or get a warning. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { AdminCommandFixture } from './fake-cluster.ts';
+import { loadClusterFiles } from '../../src/cli/cluster/files.ts';
+import { loadClientTls } from '../../src/cli/cluster/tls.ts';
+import { Folder } from '../examples/folder.ts';
 import { run } from './fake-world.ts';
 
 test.for([
@@ -30,10 +35,10 @@ test.for([
 });
 
 test('init obeys a timeout without a unit, and names its variable', async () => {
-  using stage = await AdminCommandFixture.make();
+  using folder = new Folder();
   const env = { TANGAROA_ELECTION_TIMEOUT: '1000' };
   const { code, err } = await run(['init', 'new', '--address=n1=127.0.0.1:1'], {
-    cwd: stage.cwd,
+    cwd: folder.path,
     env,
   });
   expect(code).toBe(0);
@@ -43,4 +48,20 @@ test('init obeys a timeout without a unit, and names its variable', async () => 
 test('explain names the field that scripts read, and knows a full quota', async () => {
   expect((await run(['explain', '6'])).out).toMatch(/--json.*`outcome`/su);
   expect((await run(['explain', 'edquot'])).out).toContain('disk quota exceeded');
+});
+
+test('a key from a pipe finds its certificate, and a certificate may come from a pipe', async () => {
+  using folder = new Folder();
+  const cwd = folder.path;
+  await run(['init', 'c', '--tls', '--address=n1=127.0.0.1:1'], { cwd });
+  const cluster = await loadClusterFiles('c', cwd);
+  const pipe = folder.of('pipe');
+  execFileSync('mkfifo', [pipe]);
+  const usual = await loadClientTls('writer', { keyFile: pipe }, cluster, cwd);
+  expect(usual?.cert).toContain('CERTIFICATE');
+  const [piped] = await Promise.all([
+    loadClientTls('writer', { keyFile: pipe, tlsCert: pipe }, cluster, cwd),
+    writeFile(pipe, readFileSync(folder.of('c/clients/writer.pem'))),
+  ]);
+  expect(piped).toEqual(usual);
 });
