@@ -39,7 +39,8 @@ test('C15: an urgent call enters a full queue, and overtakes it', async () => {
 
 test('a cluster without expiry has no locks', async () => {
   const { client } = await clusterWithSession(new FakeCluster(4, 'tangaroa', { edition: 1 }));
-  await expect(client.lock('job')).rejects.toMatchObject({ code: 'no-expiry' });
+  await expect(client.lock('job')).rejects.toMatchObject({ code: 'no-expiry', call: 'lock "job"' });
+  await expect(client.tryLock('job')).rejects.toMatchObject({ call: 'tryLock "job"' });
 });
 
 test('C15: a lock works under a sealed prefix, and its guard needs no sealing key', async () => {

@@ -3,7 +3,7 @@ import { toHex } from '../../base/bytes.ts';
 import type { Bytes, ReadableGet, Revision, Transaction, WatchOptions } from '../api.ts';
 import type { CancelReason, DeadlineTracker } from '../deadlines.ts';
 import { clientClosedError, clientError } from '../error-messages.ts';
-import { quoteKey, TangaroaError } from '../errors.ts';
+import { copyError, quoteKey, TangaroaError } from '../errors.ts';
 import type { AbortSignalLike, CallOptions } from '../ports.ts';
 import { urgent } from '../queue.ts';
 import type { Lock, LockOptions } from './lock.ts';
@@ -192,6 +192,13 @@ export class LockManager {
       });
     });
   }
+}
+
+/** An error must name the call that the program made, and not a transaction or watch inside it. */
+export function withoutInnerCall<T>(work: Promise<T>): Promise<T> {
+  return work.catch((error: unknown) => {
+    throw error instanceof TangaroaError ? copyError(error, { call: null }) : error;
+  });
 }
 
 /** `too-old` is not retryable for other writes, but those of a lock are safe to repeat. */
