@@ -9,6 +9,7 @@ import { decodeCommand, type KeyValueOperation } from '../../../../src/key-value
 import { decodeResult } from '../../../../src/key-value/result.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
+import { commandsExecutedIn } from './outcomes.ts';
 
 export const LOCK_KEY = 'lock';
 export const GUARDED_KEY = 'guarded by the lock';
@@ -43,22 +44,14 @@ export class LockChecker implements InvariantChecker {
   executed(_node: NodeId, entry: EntryToExecute, outcomes: readonly RequestOutcome[]): void {
     if (entry.index <= this.#highest) return;
     this.#highest = entry.index;
-    const seen = new Set<string>();
-    for (const [i, { client, commands }] of entry.requests.entries()) {
-      const { digest, index, results } = outcomes[i] as RequestOutcome;
-      // C2: a repeated request is not executed again, also within one entry.
-      if (index !== entry.index || seen.has(digest)) continue;
-      seen.add(digest);
-      for (const [position, bytes] of commands.entries()) {
-        const command = decodeCommand(bytes);
-        const result = decodeResult(results?.[position] ?? new Uint8Array());
-        if (!command.ok || command.value.type !== 'transaction') continue;
-        if (!result.ok || result.value.type !== 'transaction') continue;
-        const step = stepOf(command.value.then);
-        if (step === null) continue;
-        if (result.value.succeeded) this.#apply(step, client, entry);
-        this.#tally(`${step.type}s${result.value.succeeded ? '' : ' refused'}`);
-      }
+    for (const executed of commandsExecutedIn(entry, outcomes)) {
+      const [command, result] = [decodeCommand(executed.command), decodeResult(executed.result)];
+      if (!command.ok || command.value.type !== 'transaction') continue;
+      if (!result.ok || result.value.type !== 'transaction') continue;
+      const step = stepOf(command.value.then);
+      if (step === null) continue;
+      if (result.value.succeeded) this.#apply(step, executed.client, entry);
+      this.#tally(`${step.type}s${result.value.succeeded ? '' : ' refused'}`);
     }
   }
 

@@ -105,19 +105,11 @@ export class WriteOutcomeChecker implements InvariantChecker {
   executed(_node: NodeId, entry: EntryToExecute, outcomes: readonly RequestOutcome[]): void {
     if (entry.index <= this.#highest || this.#calls.size === 0) return;
     this.#highest = entry.index;
-    const seen = new Set<string>();
-    for (const [i, { client, commands }] of entry.requests.entries()) {
-      const { digest, index, results } = outcomes[i] as RequestOutcome;
-      // C2: a repeated request is not executed again, also within one entry.
-      if (index !== entry.index || seen.has(digest)) continue;
-      seen.add(digest);
-      for (const [position, command] of commands.entries()) {
-        const calls = this.#calls.get(keyOf(client, command));
-        const result = results?.[position];
-        if (calls === undefined || result === undefined || readErrorCode(result) !== null) continue;
-        calls.applied.push(entry.index);
-        this.#check(calls);
-      }
+    for (const { client, command, result } of commandsExecutedIn(entry, outcomes)) {
+      const calls = this.#calls.get(keyOf(client, command));
+      if (calls === undefined || readErrorCode(result) !== null) continue;
+      calls.applied.push(entry.index);
+      this.#check(calls);
     }
   }
 
@@ -152,6 +144,23 @@ export class WriteOutcomeChecker implements InvariantChecker {
       this.name,
       `${name} was applied ${applied.length} times, but ${denials.length} of its ${begun} calls ended with not-applied: ${denials.at(-1)}`,
     );
+  }
+}
+
+/** C2: leaves out repeated requests, which are not executed again, also within one entry. */
+export function* commandsExecutedIn(
+  entry: EntryToExecute,
+  outcomes: readonly RequestOutcome[],
+): Generator<{ client: string; command: Uint8Array; result: Uint8Array }> {
+  const seen = new Set<string>();
+  for (const [i, { client, commands }] of entry.requests.entries()) {
+    const { digest, index, results } = outcomes[i] as RequestOutcome;
+    if (index !== entry.index || seen.has(digest)) continue;
+    seen.add(digest);
+    for (const [position, command] of commands.entries()) {
+      const result = results?.[position];
+      if (result !== undefined) yield { client, command, result };
+    }
   }
 }
 
