@@ -6,8 +6,7 @@ export type HealthLevel = 'well' | 'worn' | 'lost';
 
 export function healthLevelOf(overview: ClusterOverview): HealthLevel {
   const { stalled, reserve, notReady, leader, diverged } = overview;
-  if (overview.starting) return 'worn';
-  if (stalled !== null) return 'lost';
+  if (stalled !== null) return overview.starting ? 'worn' : 'lost';
   const isShort = reserve.mayStop <= 0 || reserve.healthy < reserve.voters;
   const isAbnormal =
     leader === null ||
@@ -26,7 +25,7 @@ export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
   const level = healthLevelOf(overview);
   if (level === 'well') return 'All is well';
-  if (overview.starting) return `${node} is starting`;
+  if (stalled !== null && overview.starting) return `${node} is starting`;
   if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
   if (level === 'lost') return `Writes are failing, as ${node} sees it`;
   const faulty = faultyIn(overview);

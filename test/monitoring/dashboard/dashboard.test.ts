@@ -61,8 +61,9 @@ test.skipIf(browser === null)(
   `it says which node lacks a link, if only that node lacks it${why}`,
   async () => {
     const stage = new AdminPortFixture();
-    stage.node.said = { leader: 'node2', missing: { node2: { forMs: 9_000 } } };
     await using running = await stage.start();
+    stage.node.said = { leader: 'node2', missing: { node2: { forMs: 9_000 } } };
+    await expect.poll(async () => (await running.get('/readyz')).status).toBe(503);
     expect(await visit(running.url)).toContain('node1 does not reach node2');
     const missing = { node2: { forMs: 9_000 }, node3: { forMs: 9_000 } };
     stage.node.said = { leader: 'node2', missing };
