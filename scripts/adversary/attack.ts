@@ -4,6 +4,7 @@
  */
 import type { Random } from '../../src/base/random.ts';
 import type { CoreStatus, CoreInput } from '../../src/consensus/core.ts';
+import type { Entry } from '../../src/consensus/model/entry.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../src/consensus/model/message.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
@@ -57,6 +58,14 @@ export interface Attack<M, T> {
   onReceive?(message: IncomingMessage<M>, from: SenderId, node: T): readonly IncomingMessage<M>[];
   /** Called for each message that the node would send to a client. */
   onReply?(message: NodeToClientMessage, client: ClientId, node: T): readonly NodeToClientMessage[];
+  /** Called for each batch, before the node's core makes an entry of it. Returns the requests of that entry. */
+  onPropose?(requests: readonly ClientRequest[], node: T): readonly ClientRequest[];
+  /** Learns what the node will answer, even while the attack is not active. */
+  readonly observer?: {
+    noteClientFrame(frame: Uint8Array): void;
+    /** Called for each entry that the node is about to execute. */
+    noteEntry(entry: Entry): void;
+  };
   /** Called with every tick of the node (25 ms). */
   onTick?(node: T): void;
   /** Only in the simulator: returns the added delay of a message between any two processes. Infinity drops it. */

@@ -1,11 +1,18 @@
 /** A traitor's node, for any protocol: its real host and core, with attacks around both. */
 import type { Random } from '../../src/base/random.ts';
-import type { Core, CoreStatus, Effect, CoreInput } from '../../src/consensus/core.ts';
-import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
+import type {
+  Core,
+  CoreStatus,
+  Effect,
+  CoreInput,
+  InspectableCore,
+} from '../../src/consensus/core.ts';
+import type { ClientId, NodeId, Term } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage } from '../../src/consensus/model/message.ts';
 import type { Verified } from '../../src/consensus/model/verified.ts';
 import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type { Links, PeerFeature } from '../../src/replica/ports.ts';
+import type { Replica } from '../../src/replica/replica.ts';
 import { decodeNodeToClientMessage, encodeNodeToClientMessage } from '../../src/wire/client.ts';
 import type { WireContext } from '../../src/wire/context.ts';
 import {
@@ -30,8 +37,16 @@ export interface TraitorWrapper<M> {
   wrapCore(honest: Core<M>): Core<M>;
   wrapLinks(links: Links): Links;
   wrapSnapshotLinks(links: Links): Pick<Links, 'sendToPeer'>;
+  tapClientFrames(replica: ClientFrameReceiver): void;
   /** Called when the node's simulated process ends. */
   ended(): void;
+}
+
+type ClientFrameReceiver = Pick<Replica<never>, 'clientFrame'>;
+
+/** What a traitor uses of the state of either protocol's core. */
+interface ProposingState {
+  readonly pool: { nextBatch(term: Term, bytesMin?: number): readonly ClientRequest[] };
 }
 
 interface TraitorHostDeps<M> {
@@ -63,6 +78,8 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
   readonly #deps: TraitorHostDeps<M>;
   readonly #frames = new WeakMap<M, Uint8Array>();
   #armed: readonly AttackInstance<M, T>[] = [];
+  /** The batches that attacks want in the core's next entries. */
+  #batches: (readonly ClientRequest[])[] = [];
   #core: Core<M> | null = null;
   #links: Links | null = null;
   #currentAttack: AttackInstance<M, T> | null = null;
@@ -161,7 +178,34 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
   /** Wraps the honest core when the process starts, so that attacks see its inputs and effects. */
   wrapCore(honest: Core<M>): Core<M> {
     this.#core = honest;
+    this.#batches = [];
+    const { pool } = (honest as InspectableCore<M, ProposingState>).state;
+    const nextBatch = pool.nextBatch.bind(pool);
+    pool.nextBatch = (term, bytesMin) =>
+      this.#propose(this.#batches.shift() ?? nextBatch(term, bytesMin));
     return { ...honest, step: (input) => this.#step(honest, input) };
+  }
+
+  /** Makes the core propose these requests when it next can. They bypass its pool, which drops executed ones. */
+  order(requests: readonly ClientRequest[]): void {
+    this.#batches.push(requests);
+  }
+
+  #propose(batch: readonly ClientRequest[]): readonly ClientRequest[] {
+    if (batch.length === 0) return batch;
+    let requests = batch;
+    for (const { attack } of this.#active('onPropose'))
+      if (requests.length > 0) requests = attack.onPropose?.(requests, this.me) ?? requests;
+    return requests;
+  }
+
+  /** Shows the frames of clients to the attacks that observe them. Reads bypass the core. */
+  tapClientFrames(replica: ClientFrameReceiver): void {
+    const deliver = replica.clientFrame.bind(replica);
+    replica.clientFrame = (client, frame, connection) => {
+      for (const { attack } of this.#armed) attack.observer?.noteClientFrame(frame);
+      deliver(client, frame, connection);
+    };
   }
 
   #step(honest: Core<M>, input: CoreInput<M>): readonly Effect<M>[] {
@@ -171,6 +215,10 @@ export abstract class BaseTraitor<M extends { readonly kind: string }, T> implem
       inputs = inputs.flatMap((one) => this.#receive(attack, one));
     }
     const effects = inputs.flatMap((one) => honest.step(one));
+    for (const effect of effects)
+      if (effect.type === 'prepared' || effect.type === 'apply')
+        for (const { attack } of this.#armed)
+          for (const entry of effect.entries) attack.observer?.noteEntry(entry);
     if (input.type === 'tick')
       for (const { attack } of this.#active('onTick')) attack.onTick?.(this.me);
     return effects;

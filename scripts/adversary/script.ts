@@ -1,19 +1,18 @@
 /** Runs a user's script as an attack on either protocol. A mistake in the script never reaches the node. */
 import { equalBytes, utf8 } from '../../src/base/bytes.ts';
+import { limits } from '../../src/base/limits.ts';
 import { errorText } from '../../src/base/text.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, PeerMessage } from '../../src/consensus/model/message.ts';
+import type { ClientRequest } from '../../src/consensus/model/request.ts';
 import type { NodeStatement, Signed } from '../../src/consensus/model/statement.ts';
 import type { RaftMessage } from '../../src/consensus/raft/message.ts';
 import { EMPTY_SIGNATURE } from '../../src/crypto/sign.ts';
 import { decodeCommand, encodeCommand, type KeyValueCommand } from '../../src/key-value/command.ts';
 import { decodeResult, encodeResult, type KeyValueResult } from '../../src/key-value/result.ts';
-import {
-  decodeBuiltInQueryResult,
-  encodeBuiltInQueryResult,
-} from '../../src/machine/built-in-query.ts';
 import { encodeNodeToClientMessage } from '../../src/wire/client.ts';
 import type { WireContext } from '../../src/wire/context.ts';
+import { encodeEntryContent } from '../../src/wire/payload.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { encodeRaftMessage } from '../../src/wire/raft.ts';
@@ -22,6 +21,7 @@ import type { RaftAttackDescriptor } from './raft/traitor.ts';
 import type { Attack, TraitorApi } from './attack.ts';
 import type { AttackScript, ScriptHooks, ScriptNode } from '../../src/library/attack-script.ts';
 import { isDeepEqual, ScriptMessageAdapter, type InterceptedMessage } from './script-messages.ts';
+import { ReplyResults } from './script-results.ts';
 import {
   BYTES,
   CLIENT_ID,
@@ -91,13 +91,14 @@ export function attackFromScript(script: AttackScript, observer: ScriptObserver)
   };
 }
 
-type MessageHook = Exclude<keyof ScriptHooks, 'onTick' | 'onNetwork'>;
+type MessageHook = Exclude<keyof ScriptHooks, 'onPropose' | 'onTick' | 'onNetwork'>;
 
 class ScriptRun<M extends PeerMessage | RaftMessage> {
   readonly #script: AttackScript;
   readonly #observer: ScriptObserver;
   readonly #target: Target<M>;
   readonly #messages: ScriptMessageAdapter;
+  readonly #results: ReplyResults;
   readonly #node: ScriptNode;
   readonly #shapes: Readonly<Record<MessageHook, Shape>>;
   /** The nodes that hooks were called for. An honest node also talks to some that have left or not yet joined. */
@@ -114,6 +115,7 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
     this.#observer = observer;
     this.#target = target;
     this.#messages = new ScriptMessageAdapter(target.context, target.sign);
+    this.#results = new ReplyResults(target.context);
     this.#shapes = messageShapesOf(target.protocol);
     this.#node = this.#makeNode();
   }
@@ -123,6 +125,8 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
       onSend: (message, to) => this.#pass('onSend', message, to),
       onReceive: (message, from) => this.#pass('onReceive', message, from),
       onReply: (message, client) => this.#pass('onReply', message, client),
+      onPropose: (requests) => this.#propose(requests),
+      observer: this.#results,
       onNetwork: (message, from, to) => this.#route(message, from, to),
       onTick: () => this.#guard('onTick', () => refusePromise(this.#script.onTick?.(this.#node))),
     };
@@ -167,6 +171,29 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         this.#action = `${delayMs === Infinity ? 'drops' : 'delays'} ${message.kind} from ${from} to ${to}`;
     });
     return delayMs;
+  }
+
+  /** Calls `onPropose`, and returns the requests of the leader's next entry. */
+  #propose(original: readonly ClientRequest[]): readonly ClientRequest[] {
+    let requests = original;
+    if (this.#script.onPropose === undefined) return requests;
+    this.#guard('onPropose', () => {
+      const copy = this.#messages.copy(original);
+      const returned: unknown = this.#script.onPropose?.(copy as never, this.#node);
+      refusePromise(returned);
+      if (returned !== undefined && !Array.isArray(returned))
+        throw new TypeError('the hook must return an array of requests, or nothing');
+      const given = (returned ?? copy) as readonly ClientRequest[];
+      if (isDeepEqual(given, original)) return;
+      const changed = given.map(
+        (request) =>
+          this.#complete({ kind: 'client-request', request }, 'onReceive', this.#noteUnknown)
+            .request,
+      );
+      requests = checkedBatch(changed, original);
+      this.#action = 'changes its next entry';
+    });
+    return requests;
   }
 
   /** Calls a message hook, and returns the messages that replace the original. */
@@ -296,12 +323,12 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         encodeResult(
           withBytes(checked(result, RESULT, 'result', this.#noteUnknown)) as KeyValueResult,
         ),
-      mapResults: (reply, given) => {
-        const change = (bytes: Uint8Array): Uint8Array =>
-          checked(given(bytes), BYTES, 'the result that mapResults got');
-        if (reply.kind === 'read-reply') reply.result = mapAnswers(reply.result, change);
-        else if ('results' in reply) reply.results = reply.results.map((bytes) => change(bytes));
-      },
+      mapResults: (reply, change) =>
+        this.#results.map(reply, (result, command) => {
+          const changed = change(result, command ? copy(valueOf(decodeCommand(command))) : null);
+          if (changed === undefined) return result;
+          return checked(changed, BYTES, 'the result that mapResults got');
+        }),
     };
   }
 }
@@ -311,19 +338,29 @@ function checked<T>(value: T, shape: Shape, name: string, onUnknown?: OnUnknown)
   return value;
 }
 
+/** Throws if the leader's own core cannot make an entry of the requests, or if that entry would not change. */
+function checkedBatch(
+  requests: readonly ClientRequest[],
+  original: readonly ClientRequest[],
+): readonly ClientRequest[] {
+  const { requestsPerBatchMax, batchBytesMax } = limits;
+  const bytes = requests.reduce((sum, request) => sum + request.bytes.length, 0);
+  if (requests.length > requestsPerBatchMax || bytes > batchBytesMax)
+    throw new RangeError(
+      `an entry holds up to ${requestsPerBatchMax} requests and ${batchBytesMax} bytes, not ${requests.length} and ${bytes}`,
+    );
+  const encode = (batch: typeof requests): Uint8Array =>
+    encodeEntryContent({ kind: 'batch', requests: batch });
+  if (equalBytes(encode(requests), encode(original)))
+    throw new TypeError(
+      'the change of the requests has no effect: unknown fields and hashes are ignored',
+    );
+  return requests;
+}
+
 /** Sending counts as an action whatever the message holds, so a dropped field would count as an attack withstood. */
 function refuse(problem: string): never {
   throw new TypeError(problem);
-}
-
-/** Applies `change` to the result of a single read, or to each result of a batched read. */
-function mapAnswers(result: Uint8Array, change: (bytes: Uint8Array) => Uint8Array): Uint8Array {
-  const shared = valueOf(decodeBuiltInQueryResult(result));
-  if (shared?.type !== 'all') return change(result);
-  return encodeBuiltInQueryResult({
-    type: 'all',
-    results: shared.results.map((bytes) => change(bytes)),
-  });
 }
 
 /** Throws if a hook is async. The node does not await hooks, and the simulator could not replay their later effects. */

@@ -1,10 +1,7 @@
 /** A traitor's node in Tangaroa. */
 import type { Random } from '../../src/base/random.ts';
-import type { Core, InspectableCore } from '../../src/consensus/core.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { PeerMessage } from '../../src/consensus/model/message.ts';
-import type { ClientRequest } from '../../src/consensus/model/request.ts';
-import type { TangaroaState } from '../../src/consensus/tangaroa/state.ts';
 import type { NodeSigner } from '../../src/crypto/sign.ts';
 import { encodePeerMessage } from '../../src/wire/peer.ts';
 import type { TriggeredAttack, AttackDescriptor, Attack } from './attack.ts';
@@ -30,8 +27,6 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
   readonly coordinator: TraitorCoordinator;
   readonly forge: MessageForger;
   readonly #attacks: readonly TriggeredAttack<PeerMessage, Traitor>[];
-  /** The batches that attacks want in the core's next entries. */
-  #batches: (readonly ClientRequest[])[] = [];
 
   constructor(
     id: NodeId,
@@ -74,19 +69,6 @@ export class Traitor extends BaseTraitor<PeerMessage, Traitor> {
   /** In the lab and the playground, a traitor is honest while all its attacks are switched off. */
   get #isAttacking(): boolean {
     return this.#attacks.length === 0 || this.#attacks.some(isSwitchedOn);
-  }
-
-  override wrapCore(honest: Core): Core {
-    const { pool } = (honest as InspectableCore<PeerMessage, TangaroaState>).state;
-    const nextBatch = pool.nextBatch.bind(pool);
-    this.#batches = [];
-    pool.nextBatch = (term, bytesMin) => this.#batches.shift() ?? nextBatch(term, bytesMin);
-    return super.wrapCore(honest);
-  }
-
-  /** Makes the core propose these requests when it next can. They bypass its pool, which drops executed ones. */
-  order(requests: readonly ClientRequest[]): void {
-    this.#batches.push(requests);
   }
 
   /** M6: nodes take a message only from its signer, so an accomplice's message goes over that accomplice's links. */

@@ -34,6 +34,7 @@ export const HOOKS: readonly (keyof ScriptHooks)[] = [
   'onSend',
   'onReceive',
   'onReply',
+  'onPropose',
   'onTick',
   'onNetwork',
 ];

@@ -57,8 +57,14 @@ export interface ScriptNode {
   encodeCommand(command: Plain<KeyValueCommand, Uint8Array | string>): Uint8Array;
   decodeResult(bytes: Uint8Array): Plain<KeyValueResult> | null;
   encodeResult(result: Plain<KeyValueResult, Uint8Array | string>): Uint8Array;
-  /** Replaces each result in the reply to a write or a read. */
-  mapResults(reply: Reply, change: (result: Uint8Array) => Uint8Array): void;
+  /**
+   * Replaces each result in the reply to a write or a read, or keeps it if `change` returns nothing. `command` is the
+   * command or query that the result answers; null if it is none of the key-value store.
+   */
+  mapResults(
+    reply: Reply,
+    change: (result: Uint8Array, command: Plain<KeyValueCommand> | null) => Uint8Array | void,
+  ): void;
 }
 
 export interface ScriptHooks {
@@ -69,6 +75,8 @@ export interface ScriptHooks {
     node: ScriptNode,
   ): Replacement<ReceivedMessage>;
   onReply?(message: Reply, client: string, node: ScriptNode): Replacement<Reply>;
+  /** Called before a leader makes an entry of these requests. Unlike a change in `onSend`, this one reaches its own log. */
+  onPropose?(requests: Plain<ClientRequest>[], node: ScriptNode): Replacement<Plain<ClientRequest>>;
   onTick?(node: ScriptNode): void;
   /**
    * Only in the simulator, and until its faults end: called once for each message between any two processes. Returns

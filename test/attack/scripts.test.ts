@@ -41,8 +41,13 @@ const scriptWith = (hooks: string): string =>
 const SEED = 2;
 
 /** Runs a script in four nodes without other faults. */
-async function simulate(file: string, protocol: ProtocolName = 'tangaroa', traitors = 1) {
-  const without = Object.keys(SIM_FEATURES);
+async function simulate(
+  file: string,
+  protocol: ProtocolName = 'tangaroa',
+  traitors = 1,
+  features: readonly string[] = [],
+) {
+  const without = Object.keys(SIM_FEATURES).filter((name) => !features.includes(name));
   const fixed = {
     ...NO_PLAN_OVERRIDES,
     protocol,
@@ -197,6 +202,39 @@ test('a script can lie about reads, and is outvoted', async () => {
   expect((await simulate(saved(scriptWith(hook)))).trace).toContain('changes read-reply');
 });
 
+test.for(PROTOCOL_NAMES)(
+  'mapResults names the command or query of each result in %s',
+  async (protocol) => {
+    const hook = `onReply(m, _, node) {
+    node.mapResults(m, (bytes, command) => {
+      const type = node.decodeResult(bytes)?.type;
+      if (type !== undefined && type !== 'error') node.log(m.kind + ' answers ' + command?.type + ' with ' + type);
+    });
+  }`;
+    const { trace, attacks } = await simulate(saved(scriptWith(hook)), protocol, 1, [
+      'bursts',
+      'programs',
+    ]);
+    const pairs = [...trace.matchAll(/(\S+) answers (\w+) with (\w+)/gu)];
+    expect(pairs.filter(([, , command, result]) => command !== result)).toEqual([]);
+    const seen = pairs.map(([, kind, command]) => `${kind} ${command}`);
+    // C7: an early reply has the kind of an answer to a read.
+    const write = protocol === 'raft' ? 'client-reply' : 'read-reply';
+    expect(seen).toEqual(expect.arrayContaining(['read-reply get', `${write} transaction`]));
+    expect(attacks).toEqual({});
+  },
+);
+
+test('a change in onPropose reaches the log of the leader, which is not convicted', async () => {
+  const hook = `onPropose: (requests) => [...requests, requests[0]],
+    onSend(m, _, node) { for (const { content } of m.entries ?? []) if (content.requests?.length === 1) node.log('unchanged'); },
+    onTick(node) { if (node.status.evidence.length > 0) node.log('is convicted'); }`;
+  const { trace, terms } = await simulate(saved(scriptWith(hook)));
+  expect(trace).toContain('changes its next entry');
+  expect(trace).not.toMatch(/unchanged|is convicted/u);
+  expect(terms).toBe(1);
+});
+
 describe('the examples', () => {
   const example = (name: string): string => path.join(REPO_ROOT, 'examples/attacks', `${name}.js`);
 
@@ -298,6 +336,10 @@ describe('the error of a script names its file', () => {
       /command\.by is 1, and must be a signed bigint/u,
     ],
     ["onTick(node) { node.encodeResult({ type: 'get' }); }", /result\.found is missing/u],
+    ['onPropose: (requests) => requests[0]', /in onPropose: .*must return an array/u],
+    ['onPropose: () => [{}]', /in onPropose: .*request\.statement is missing/u],
+    ['onPropose: ([first]) => Array(5_000).fill(first)', /holds up to 4096 requests/u],
+    ['onPropose(requests) { requests[0].mine = 1; }', /in onPropose: .*has no effect/u],
     ['onNetwork: () => []', /in onNetwork: .*must return 'drop'/u],
     ['onNetwork(m) { m.kind = 1; }', /in onNetwork: .*cannot change/u],
     ['onSend() {\n  throw "a text";\n}', /:4: in onSend: a text/u],

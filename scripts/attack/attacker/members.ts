@@ -6,7 +6,6 @@ import type { Entry } from '../../../src/consensus/model/entry.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeSigner } from '../../../src/crypto/sign.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
-import type { Links } from '../../../src/replica/ports.ts';
 import { startNode, type NodeDeps, type RunningNode } from '../../../src/server/node.ts';
 import {
   raftReplicaFactory,
@@ -182,7 +181,7 @@ function tangaroaMembers(
           onEpochStart: (entry) => coordinator.enter(entry),
           onReceive: (from, frame) => coordinator.overhear(from, id, frame),
           onSend: (to, frame) => coordinator.overhear(id, to, frame),
-          wrap: (links) => traitor.wrapLinks(links),
+          traitor,
         },
       );
     return { traitor, compose };
@@ -223,7 +222,7 @@ function raftMembers(
           },
           // A faulty node's reports say nothing about the state of the others, so they are ignored.
           onSend: () => undefined,
-          wrap: (links) => traitor.wrapLinks(links),
+          traitor,
         },
       );
     return { traitor, compose };
@@ -235,13 +234,13 @@ interface Tap {
   readonly onEpochStart?: (genesis: Entry) => void;
   readonly onReceive: (from: NodeId, frame: Uint8Array) => void;
   readonly onSend: (to: NodeId, frame: Uint8Array) => void;
-  readonly wrap: (links: Links) => Links;
+  readonly traitor: Member['traitor'];
 }
 
 /** Lets the attacker read what its member receives, and what it sends after the attacks have changed it. */
 function tapped(
   makeReplica: ReplicaFactory,
-  { onEpochStart, onReceive, onSend, wrap }: Tap,
+  { onEpochStart, onReceive, onSend, traitor }: Tap,
 ): ReplicaFactory {
   return (recovered, surroundings) => {
     onEpochStart?.(recovered.genesis);
@@ -252,7 +251,11 @@ function tapped(
         return links.sendToPeer(peer, frame);
       },
     });
-    const replica = makeReplica(recovered, { ...surroundings, links: wrap(listening) });
+    const replica = makeReplica(recovered, {
+      ...surroundings,
+      links: traitor.wrapLinks(listening),
+    });
+    traitor.tapClientFrames(replica);
     const hear = replica.peerFrame.bind(replica);
     replica.peerFrame = (from, frame) => {
       onReceive(from, frame);

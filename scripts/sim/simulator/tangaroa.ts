@@ -140,6 +140,7 @@ export class SimTangaroa implements SimProtocol {
       links: wrapper?.wrapLinks(deps.links) ?? deps.links,
       wire: { ...wire, encode },
     });
+    wrapper?.tapClientFrames(replica);
     return {
       running: { protocol: 'tangaroa', core },
       replica,

@@ -105,6 +105,7 @@ export class SimRaft implements SimProtocol {
       core: wrapper?.wrapCore(honest) ?? honest,
       links: wrapper?.wrapLinks(deps.links) ?? deps.links,
     });
+    wrapper?.tapClientFrames(replica);
     return {
       running: { protocol: 'raft', core },
       replica,
