@@ -65,6 +65,8 @@ export interface SimPlan {
   readonly programs: number;
   /** Whether these clients make the main load, in bursts of concurrent calls. */
   readonly bursts: boolean;
+  /** Whether they also race for a key. They do beside a user's script, which may lie about the winner. */
+  readonly races?: true;
   /** R2: whether the library's clients ask for receipts in some calls. */
   readonly receipts: boolean;
   /** How many faulty clients there are, besides the others. */

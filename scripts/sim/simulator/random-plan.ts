@@ -17,17 +17,17 @@ import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import { randomSnapshotPlan } from './snapshot-plan.ts';
 
-/** Generates the plan of a seed, and applies the overrides. */
-export function randomSimPlan(seed: number, fixed: SimPlanOverrides): SimPlan {
+/** Generates the plan of a seed, and applies the overrides. `hasScript` says whether an attack is a user's script. */
+export function randomSimPlan(seed: number, fixed: SimPlanOverrides, hasScript = false): SimPlan {
   const generator = generatorsOf(seed);
   const storm = (more: Partial<SimPlanOverrides> = {}): SimPlan =>
-    drawStorm(generator, { ...fixed, ...more });
+    drawStorm(generator, { ...fixed, ...more }, hasScript);
   const plan = SIM_MODES[fixed.mode.name].plan({ seed, fixed, generator, storm });
   return fixed.without.reduce(leaveOut, plan);
 }
 
-function drawStorm(of: Generators, fixed: SimPlanOverrides): SimPlan {
-  const { snapshots, etcd, ...plan } = draw(of, fixed);
+function drawStorm(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimPlan {
+  const { snapshots, etcd, ...plan } = draw(of, fixed, hasScript);
   const hasEtcd = etcd !== null && !fixed.without.includes('etcd');
   const traitors =
     snapshots?.liesAlone === true || (hasEtcd && etcd.liesAlone)
@@ -85,7 +85,7 @@ function drawWatchAttacks(
   return drawn.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) }));
 }
 
-function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
+function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimPlan {
   const maybe = (feature: string, oneIn = OFTEN): boolean => of(feature).chance(1, oneIn);
   const { sizes, storms, thinksMsMax, catalogue, toleratedFaults, hasFaultyClients, hasBackoff } =
     SIM_SETTINGS_BY_PROTOCOL[fixed.protocol];
@@ -110,8 +110,8 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
   const healedDelayMsMax =
     fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_NETWORK_DELAY_MS);
-  // The library trusts any node of plain Raft, so it runs only beside honest ones.
-  const runsLibrary = !isRaft || count === 0;
+  // The library trusts any node of plain Raft, so it runs only beside honest ones, or to show what a script does to it.
+  const runsLibrary = !isRaft || count === 0 || hasScript;
   const bursts = runsLibrary && !fixed.without.includes('bursts');
   const clients = of('clients').between(1, 3);
   const hasPrograms = runsLibrary && (maybe('programs') || fixed.watches);
@@ -161,6 +161,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
     traitors,
     programs: bursts ? clients : programs,
     bursts,
+    ...(hasScript && { races: true }),
     receipts: !isRaft && maybe('receipts'),
     faultyClients: hasFaultyClients && maybe('rogue-clients', RARELY) ? 1 : 0,
     // Plain Raft has no configuration changes and no snapshots.
@@ -182,7 +183,7 @@ function draw(of: Generators, fixed: SimPlanOverrides): SimPlan {
         : null,
     expiry: maybe('expiry') || fixed.watches,
     watches:
-      !isRaft && (hasPrograms || !bursts) && (maybe('watches') || fixed.watches)
+      (!isRaft || hasScript) && (hasPrograms || !bursts) && (maybe('watches') || fixed.watches)
         ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
   };

@@ -142,7 +142,8 @@ export async function runSeed(
   fixed: SimPlanOverrides = NO_PLAN_OVERRIDES,
   watch: (world: SimCluster) => void = () => undefined,
 ): Promise<SimRunResult> {
-  const plan = withScriptTwins(randomSimPlan(seed, fixed), runtime);
+  const hasScript = fixed.attacks?.some((name) => runtime.scripts?.has(name)) === true;
+  const plan = withScriptTwins(randomSimPlan(seed, fixed, hasScript), runtime);
   const results: SimRunResult[] = [];
   const play: SeedContext['play'] = async (run, variant) => {
     const world = variant?.world ?? new SimCluster(plan, new Random(seed), runtime);

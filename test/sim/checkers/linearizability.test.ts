@@ -53,6 +53,15 @@ function made({ index, results }: RequestOutcome): {
   return { index, results: results ?? [] };
 }
 
+test('a node executes only requests that a client has sent', () => {
+  const checker = new LinearizabilityChecker();
+  checker.sent(write.digest);
+  checker.executed(node, entryAt(1, [write]), [written]);
+  expect(() => checker.executed(node, entryAt(2, [read]), [found])).toThrow(
+    'sent requests: n1 executes a request in entry 2 that no client has sent: [{"type":"get","key":"k"}]',
+  );
+});
+
 test('each request is executed once, with the result of a simple model', () => {
   executing([write, written], [read, found], [write, repeated]).finished();
   const again = { ...written, index: 2 };

@@ -45,6 +45,7 @@ export const CHECKER_DESCRIPTIONS = {
   memory: "every container of a core's state, and every queue of a host, stays within its bound",
   linearizable:
     "for each key, the clients' history has a linear order that agrees with real time and with every answer",
+  'sent requests': 'every request that an honest node executes was sent by a client',
   'exactly once': 'an acknowledged increment was applied once, an unanswered one at most once',
   outcomes:
     'a write of the client library that ends with the outcome `not-applied` is never applied, nor is an abandoned one after a read',

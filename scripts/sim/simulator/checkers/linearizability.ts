@@ -36,6 +36,8 @@ export class LinearizabilityChecker implements InvariantChecker {
   /** The executed requests by their digests, in the order of the log. */
   readonly #executed = new Map<string, RequestResult>();
   readonly #asked = new Map<string, SignedRequest>();
+  /** The digests of the requests that any client has sent. */
+  readonly #sent = new Set<string>();
   /**
    * A7: whether a command may fail because a budget is used up. The model has no budgets, so it then checks only that
    * the command had no effect.
@@ -51,6 +53,11 @@ export class LinearizabilityChecker implements InvariantChecker {
   asked(digest: string, name: string): void {
     if (this.#asked.has(digest)) return;
     this.#asked.set(digest, { name, moment: this.#moments++, answer: null });
+  }
+
+  /** Called for each request that leaves a client, also one whose answer this checker does not get. */
+  sent(digest: string): void {
+    this.#sent.add(digest);
   }
 
   /** Called when a client accepts an answer. */
@@ -80,7 +87,12 @@ export class LinearizabilityChecker implements InvariantChecker {
     const all = this.#model.applyEntry(requests, forgotten, index, timestamp);
     for (const [i, right] of all.entries()) {
       const { digest, index: at, results } = outcomes[i] as RequestOutcome;
-      const name = this.#asked.get(digest)?.name ?? 'a request that nobody signed';
+      if (!this.#asked.has(digest) && !this.#sent.has(digest))
+        throw new InvariantViolation(
+          'sent requests',
+          `${node} executes a request in entry ${index} that no client has sent: ${textOfValue(requests[i]?.commands)}`,
+        );
+      const name = this.#asked.get(digest)?.name ?? 'a request of the client library';
       if (at !== right.index)
         throw new InvariantViolation(
           'exactly once',
@@ -181,7 +193,11 @@ function textOf(results: readonly Uint8Array[], right: readonly Uint8Array[] = [
 
 function textOfResult(bytes: Uint8Array): string {
   const decoded = decodeResult(bytes);
-  return JSON.stringify(decoded.ok ? decoded.value : decoded.reason, (_, value: unknown) => {
+  return textOfValue(decoded.ok ? decoded.value : decoded.reason);
+}
+
+function textOfValue(shown: unknown): string {
+  return JSON.stringify(shown, (_, value: unknown) => {
     if (value instanceof Uint8Array) return fromUtf8(value) ?? toHex(value);
     return typeof value === 'bigint' ? String(value) : value;
   });

@@ -4,7 +4,11 @@ import type { EpochProof } from '../../../../src/consensus/model/certificate.ts'
 import type { Configuration } from '../../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { NodeToClientMessage, RefusalCode } from '../../../../src/consensus/model/message.ts';
-import { decodeNodeToClientMessage } from '../../../../src/wire/client.ts';
+import {
+  decodeClientMessage,
+  decodeNodeToClientMessage,
+  requestBytesOf,
+} from '../../../../src/wire/client.ts';
 import { encodeCommands, makeRequest } from '../../../../src/wire/request.ts';
 import { testSecretKey } from '../../../lib/protocol/fake-ed25519.ts';
 import type { ClientTrafficChecker } from '../checkers/client-traffic.ts';
@@ -17,6 +21,7 @@ import type { HonestSimClient } from './client.ts';
 import type { SimClientEndpoint, SimClientEnvironment } from './environment.ts';
 import { ClientEpochTracker } from './epoch-tracker.ts';
 import { LibraryWorkloadClient } from './library-workload.ts';
+import { RaceWorkload } from './race-workload.ts';
 import { RestartingProgram } from './restarting-program.ts';
 import { randomWorkloadProfile } from './workload.ts';
 import { faultyClientAttacksOf } from '../../../adversary/faulty-client-attacks.ts';
@@ -61,6 +66,7 @@ export class SimClients {
     const ofKind = (kind: SimClientKind): readonly ClientId[] =>
       ids.filter((id) => world.kindOf(id) === kind);
     const counters = new CounterLinearizabilityChecker();
+    const race = world.plan.races === true ? new RaceWorkload(world) : null;
     const tally = (event: string): void =>
       void (this.tallies[event] = (this.tallies[event] ?? 0) + 1);
     this.honest = [
@@ -68,7 +74,7 @@ export class SimClients {
       ...ofKind('program').map((id, at) =>
         at < (world.plan.covert?.restartingPrograms ?? 0)
           ? new RestartingProgram(id, world, tally)
-          : new LibraryWorkloadClient(id, world, counters, tally),
+          : new LibraryWorkloadClient(id, world, { counters, race }, tally),
       ),
     ];
     this.faulty = ofKind('faulty').map((id) =>
@@ -259,10 +265,19 @@ export class SimClients {
   }
 
   send(client: ClientId, to: NodeId, frame: Uint8Array): void {
+    this.#noteSent(frame);
     if (this.#lost(to, client)) return;
     const heldMs = this.#endpoints.has(client) ? this.#thief.overhear(client, to, frame) : 0;
     const arrive = (arrived: Uint8Array): void => this.#toNode(client, to, arrived);
     this.#world.network.carry({ from: client, to, frame }, arrive, heldMs);
+  }
+
+  #noteSent(frame: Uint8Array): void {
+    const { isChecked, context, checkers } = this.#world;
+    if (!isChecked || requestBytesOf(frame) === 0) return;
+    const decoded = decodeClientMessage(frame, context);
+    if (decoded.ok && decoded.value.kind === 'client-request')
+      checkers.requests.sent(decoded.value.request.digest);
   }
 
   #toNode(client: ClientId, to: NodeId, frame: Uint8Array): void {

@@ -1,6 +1,6 @@
 /**
  * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
- * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9), and make bursts of calls.
+ * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9), make bursts of calls, and race for a key.
  */
 import { utf8 } from '../../../../src/base/bytes.ts';
 import type { ReceiptOptions } from '../../../../src/client/api.ts';
@@ -15,6 +15,7 @@ import { BurstWorkload, PATIENT_MS } from './burst-workload.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEnvironment } from './environment.ts';
 import { isStranded, openClientInSimulator } from './library.ts';
+import type { RaceWorkload } from './race-workload.ts';
 import { WatchWorkload } from './watch-workload.ts';
 
 const COUNTERS = 2;
@@ -29,10 +30,18 @@ const WATCHING_MS = 80;
  */
 const RECEIPT_MS = 3_000;
 
+/** What all programs of a run share. */
+interface SharedWorkloads {
+  readonly counters: CounterLinearizabilityChecker;
+  /** Null if they do not race. */
+  readonly race: RaceWorkload | null;
+}
+
 export class LibraryWorkloadClient implements HonestSimClient {
   readonly id: ClientId;
   readonly #world: SimClientEnvironment;
   readonly #counters: CounterLinearizabilityChecker;
+  readonly #race: RaceWorkload | null;
   /** Null if the program watches nothing. */
   readonly #watchWorkload: WatchWorkload | null;
   readonly #tally: (event: string) => void;
@@ -45,13 +54,14 @@ export class LibraryWorkloadClient implements HonestSimClient {
   constructor(
     id: ClientId,
     world: SimClientEnvironment,
-    counters: CounterLinearizabilityChecker,
+    { counters, race }: SharedWorkloads,
     tally: (event: string) => void,
   ) {
     this.#tally = tally;
     this.id = id;
     this.#world = world;
     this.#counters = counters;
+    this.#race = race;
     this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(id, world);
   }
 
@@ -109,6 +119,11 @@ export class LibraryWorkloadClient implements HonestSimClient {
 
   async #call(library: TangaroaClient): Promise<void> {
     const { random, plan } = this.#world;
+    if (this.#race !== null && random.chance(1, 4)) {
+      await this.#race.call(this.id, library);
+      this.answered++;
+      return;
+    }
     if (this.#watchWorkload !== null && random.chance(1, 2)) {
       await this.#watchWorkload.call(library, PATIENT_MS);
       this.answered++;
