@@ -45,10 +45,12 @@ type Defect = readonly [kind: RecordDefect, key: string, detail?: string];
 
 const EXAMPLES = 2;
 
+/** Leaves out the records for which `isUnknown` returns true. */
 export async function auditRecords(
   items: AsyncIterable<Item> | Iterable<Item>,
   { records, alternatives }: Pick<ClientHistory, 'records' | 'alternatives'>,
   { node, isBehind, stolenPrefix, ...limits }: DataAuditOptions & TimeLimits,
+  isUnknown: (key: Uint8Array) => boolean = () => false,
 ): Promise<DataAuditResult> {
   const stolen = stolenPrefix === null ? null : toHex(utf8(stolenPrefix));
   const seen = new Set<string>();
@@ -56,7 +58,7 @@ export async function auditRecords(
   const dated: DatedWrite[] = [];
   for await (const item of items) {
     const key = toHex(item.key);
-    if (stolen !== null && key.startsWith(stolen)) continue;
+    if ((stolen !== null && key.startsWith(stolen)) || isUnknown(item.key)) continue;
     seen.add(key);
     if (firstDifference(item.value, alternatives.get(key)) === null) continue;
     const expected = records.get(key);

@@ -4,6 +4,7 @@ import { isReadCommand } from '../../../src/client/answers.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
+import type { Revision } from '../../../src/key-value/value.ts';
 import { KeyValueModel } from '../../sim/simulator/checkers/model.ts';
 import type { ClientHistory, LoadAnswer } from './history.ts';
 import { sendWarmUpOperations } from './warm-up.ts';
@@ -96,6 +97,10 @@ export class LoadClient {
   }
 }
 
+function apiRevisionOf({ index, order }: Revision): bigint {
+  return (BigInt(index) << 32n) | BigInt(order);
+}
+
 export function sendLoadCommand(
   client: TangaroaClient,
   command: KeyValueCommand,
@@ -116,8 +121,11 @@ export function sendLoadCommand(
       return client.scanPage({ start, end }, { ...OPTIONS, limit });
     }
     case 'transaction': {
-      // The client's API has another form of revisions, which the workload does not compare.
-      const compares = command.compares.filter((compare) => compare.type !== 'revision');
+      const compares = command.compares.map((compare) =>
+        compare.type === 'revision'
+          ? { ...compare, revision: apiRevisionOf(compare.revision) }
+          : compare,
+      );
       return client.transaction({ compares, then: command.then, else: command.else }, OPTIONS);
     }
   }

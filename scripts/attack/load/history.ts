@@ -22,6 +22,8 @@ export type LoadAnswer = AnswerByCommandType[KeyValueCommand['type']];
 
 export interface AnswerCheckResult {
   readonly checked: number;
+  /** Those of them about keys that several clients share. Absent if no client has competed for one. */
+  readonly shared?: number;
   /** Answers that differ from the model's. */
   readonly wrong: number;
   readonly examples: readonly string[];
@@ -43,7 +45,7 @@ export interface PendingCommand {
   answered(answer: LoadAnswer): void;
 }
 
-/** The errors that report a lack of service. Every other error is the cluster's answer, and may be false. */
+/** The errors that report a lack of service. */
 const UNAVAILABLE: readonly TangaroaErrorCode[] = [
   'no-quorum',
   'timeout',
@@ -53,6 +55,11 @@ const UNAVAILABLE: readonly TangaroaErrorCode[] = [
 ];
 const EXAMPLES = 3;
 const SHOWN_CHARACTERS = 60;
+
+/** Whether an error is the cluster's answer, which may be false. */
+export function isClusterAnswer({ code, outcome }: TangaroaError): boolean {
+  return !UNAVAILABLE.includes(code) && outcome !== 'unknown';
+}
 
 export class ClientHistory {
   /** By key, in hexadecimal. */
@@ -76,7 +83,7 @@ export class ClientHistory {
 
   /** Call this just before a command is sent. `model` belongs to its sequence, and `onWrong` learns of a wrong answer. */
   begin(model: KeyValueModel, command: KeyValueCommand, onWrong?: () => void): PendingCommand {
-    const [sentMs, floor] = [Date.now(), this.#highest];
+    const [sentMs, place] = [Date.now(), this.beginInLog(command)];
     const compare = (difference: string | null): void => {
       this.#checked++;
       if (difference === null) return;
@@ -86,25 +93,18 @@ export class ClientHistory {
     };
     return {
       answered: (answer) => {
-        const result = execute(model, command, answer);
-        const { index, verified, node } = answer;
-        const right = resultToAnswer(command.type, result, { index, verified, node });
-        compare(
-          right === null ? 'it succeeded, but should have failed' : firstDifference(answer, right),
-        );
-        this.#checkOrder(command, answer, floor);
+        compare(executeAndCompare(model, command, answer));
+        place(answer);
         if (isReadCommand(command.type)) return;
-        const writes = this.writesByIndex.get(Number(index)) ?? [];
-        writes.push(command);
-        this.writesByIndex.set(Number(index), writes);
         for (const [key, item] of model.written) {
           const isDated =
             item?.expiresAtMs === datedExpiryOf(answer) && item?.expiresAtMs !== undefined;
           this.records.set(key, isDated ? { item, during: [sentMs, Date.now()] } : { item });
         }
       },
-      failed: ({ code, outcome }) => {
-        const isAnswer = !UNAVAILABLE.includes(code) && outcome !== 'unknown';
+      failed: (error) => {
+        const { code, outcome } = error;
+        const isAnswer = isClusterAnswer(error);
         const result = model.execute(command, { index: 0, order: 0, nowMs: sentMs });
         const right = result.type === 'error' ? commandNotExecutedError(result).code : 'a result';
         if (isAnswer) compare(code === right ? null : `the error ${code}, not ${right}`);
@@ -113,6 +113,25 @@ export class ClientHistory {
         return code === right;
       },
     };
+  }
+
+  /** Call this just before a command is sent. The returned function checks and records its place in the log. */
+  beginInLog(command: KeyValueCommand): (answer: LoadAnswer) => void {
+    const floor = this.#highest;
+    return (answer) => {
+      this.#checkOrder(command, answer, floor);
+      if (isReadCommand(command.type)) return;
+      const writes = this.writesByIndex.get(Number(answer.index)) ?? [];
+      writes.push(command);
+      this.writesByIndex.set(Number(answer.index), writes);
+    };
+  }
+
+  /** Adds the result of checking the keys that several clients share. */
+  addSharedFindings(checked: number, wrong: readonly string[]): void {
+    this.#checked += checked;
+    this.#wrong += wrong.length;
+    this.#examples.push(...wrong.slice(0, EXAMPLES - this.#examples.length));
   }
 
   /** The log's order must agree with real time, and no two writes have the same place in it. */
@@ -127,6 +146,18 @@ export class ClientHistory {
       this.#revisions.add(revision);
     }
   }
+}
+
+/** Executes a command on the model. Says how the answer differs from the model's result; null if it does not. */
+export function executeAndCompare(
+  model: KeyValueModel,
+  command: KeyValueCommand,
+  answer: LoadAnswer,
+): string | null {
+  const result = execute(model, command, answer);
+  const { index, verified, node } = answer;
+  const right = resultToAnswer(command.type, result, { index, verified, node });
+  return right === null ? 'it succeeded, but should have failed' : firstDifference(answer, right);
 }
 
 /** A page may end early, when its entry's budget of reads is spent. It then must be complete up to its `next`. */
@@ -159,7 +190,10 @@ function earliestTimeOf(
   return expiresAtMs < Date.now() + LOAD_TTL_MS / 2 ? expiresAtMs : 0;
 }
 
-function writtenRevisions(answer: LoadAnswer, { type }: Pick<KeyValueCommand, 'type'>): bigint[] {
+export function writtenRevisions(
+  answer: LoadAnswer,
+  { type }: Pick<KeyValueCommand, 'type'>,
+): bigint[] {
   if ('results' in answer)
     return answer.results.flatMap((one) =>
       one.type === 'put' || one.type === 'increment' ? [one.revision] : [],

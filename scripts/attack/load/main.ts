@@ -10,7 +10,13 @@ import { errorText } from '../../../src/base/text.ts';
 import { createNodeTransport, nodeClientDeps } from '../../../src/network/client-transport.ts';
 import { HAS_LOOPBACK_NETWORK } from '../../lib/host/loopback.ts';
 import { RealCluster } from '../../lib/cluster/real-cluster.ts';
-import { clientKeyOf, RECONNECTING_CLIENT, type LoadClientSpec } from '../lab/cluster.ts';
+import {
+  clientKeyOf,
+  RECONNECTING_CLIENT,
+  SHARED_KEY_READER,
+  SHARED_KEY_WRITERS,
+  type LoadClientSpec,
+} from '../lab/cluster.ts';
 import type { TimeLimits } from '../lab/targets.ts';
 import { auditRecords, type DataAuditOptions, type DataAuditResult } from './audit.ts';
 import { LoadClient } from './client.ts';
@@ -27,6 +33,7 @@ import { ClientHistory, type AnswerCheckResult } from './history.ts';
 import { LogAuditor, type LogAuditResult } from './log-audit.ts';
 import { NewClientProbe } from './newcomers.ts';
 import { measureService, type ServiceFigures } from './service.ts';
+import { SharedKeyLoad, type NamedClient } from './shared-keys.ts';
 import { StallMonitor } from './stalls.ts';
 import { LoadWatcher } from './watcher.ts';
 
@@ -90,20 +97,27 @@ let clients: readonly LoadClient[] = [];
 let victims: readonly LoadClient[] = [];
 let newcomers: NewClientProbe | null = null;
 let watcher: LoadWatcher | null = null;
+let sharedKeys: SharedKeyLoad | null = null;
 let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
 
+async function openClient(name: string): Promise<NamedClient> {
+  return { name, client: await cluster.client(name, 60_000, clientDeps) };
+}
+
 async function connect(wanted: readonly LoadClientSpec[], warmUpTurns: number): Promise<void> {
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
-      const client = await cluster.client(name, 60_000, clientDeps);
+      const { client } = await openClient(name);
       if (name === wanted[0]?.name) watcher = new LoadWatcher(client, history);
       return { client: new LoadClient(name, inFlight, client, history), isVictim };
     }),
   );
   clients = made.filter(({ isVictim }) => !isVictim).map(({ client }) => client);
   victims = made.filter(({ isVictim }) => isVictim).map(({ client }) => client);
+  const rivals = await Promise.all(SHARED_KEY_WRITERS.map(openClient));
+  sharedKeys = new SharedKeyLoad(rivals, await openClient(SHARED_KEY_READER), history);
   newcomers = new NewClientProbe(cluster.genesis, await clientKeyOf(cluster, RECONNECTING_CLIENT));
   await Promise.all([...clients, ...victims].map((client) => client.first()));
   await clients[0]?.warmUp(warmUpTurns);
@@ -118,10 +132,11 @@ async function drain(everybody: readonly LoadClient[]): Promise<number> {
   for (const client of everybody) client.end();
   newcomers?.end();
   watcher?.end();
+  sharedKeys?.end();
   stalls.end();
   await Promise.race([running, sleep(Math.max(0, endMs - overMs), undefined, { ref: false })]);
   // The history learns of the operations that this ends.
-  await Promise.all(everybody.map((client) => client.close()));
+  await Promise.all([...everybody.map((client) => client.close()), sharedKeys?.close()]);
   await running;
   return overMs;
 }
@@ -143,10 +158,10 @@ async function end(limits: TimeLimits): Promise<LoadReport> {
     phases: { before: phase(before), during: phase(during), after: phase(after) },
     curve: throughputCurve(clients, before.fromMs, overMs),
     victimCurve: throughputCurve(victims, before.fromMs, overMs),
-    answers: history.result,
+    answers: { ...history.result, ...(sharedKeys && { shared: sharedKeys.checked }) },
     service: measureService(
       everybody,
-      watcher?.waits ?? [],
+      [...(watcher?.waits ?? []), ...(sharedKeys?.waits ?? [])],
       { before, during, after },
       stalls.samples,
       limits,
@@ -162,7 +177,13 @@ async function audit(options: DataAuditOptions): Promise<DataAuditResult> {
   await using reader = await cluster.client('reader', undefined, clientDeps);
   const items = reader.scan({}, { ...AUDIT_OPTIONS, node: options.node });
   const { clockDriftMs, requestTimeoutMs } = cluster.genesis.document.parameters;
-  return await auditRecords(items, history, { ...options, clockDriftMs, requestTimeoutMs });
+  const isUnknown = (key: Uint8Array): boolean => sharedKeys?.isUnknown(key) === true;
+  return await auditRecords(
+    items,
+    history,
+    { ...options, clockDriftMs, requestTimeoutMs },
+    isUnknown,
+  );
 }
 
 function auditLog({ node, stolen, ...range }: LogAuditOptions): Promise<LogAuditResult> {
@@ -181,6 +202,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
         ...[...clients, ...victims].map((client) => client.run()),
         newcomers?.run(),
         watcher?.run(),
+        sharedKeys?.run(),
         stalls.run(path.join(cluster.cwd, 'disk-probe')),
       ]);
       return null;

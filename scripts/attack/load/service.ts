@@ -25,6 +25,8 @@ export interface ServiceFigures {
   readonly usualMs: number;
   /** The highest share of one second for which the machine stalled. */
   readonly stalledShare: number;
+  /** How long it stalled in all, during and after the attack. */
+  readonly stalledMs: number;
 }
 
 type Clock = (atMs: number) => number;
@@ -74,6 +76,7 @@ export function measureService(
     slowest: windows.length === 0 ? null : measure((clock) => highestMean(writes, windows, clock)),
     delay: { ...gapOf(writes.filter(({ tookMs }) => tookMs < beyondMs)), beyondMs },
     usualMs,
+    stalledMs: after.toMs - during.fromMs - (net(after.toMs) - net(during.fromMs)),
     stalledShare: Math.max(
       0,
       ...seconds.map(({ fromMs, toMs }) => 1 - (net(toMs) - net(fromMs)) / SECOND_MS),

@@ -3,7 +3,7 @@
  * the model knows the only true next answer of the watch.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { utf8 } from '../../../src/base/bytes.ts';
+import { toHex, utf8 } from '../../../src/base/bytes.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
@@ -11,7 +11,7 @@ import { KeyValueModel } from '../../sim/simulator/checkers/model.ts';
 import { sendLoadCommand } from './client.ts';
 import type { TimeInterval } from './figures.ts';
 import type { ClientHistory, LoadAnswer } from './history.ts';
-import { loadRecordKey } from './workload.ts';
+import { datedOperations, loadRecordKey } from './workload.ts';
 
 /** Long enough for a watch to see the value first, and short enough for several turns in each attack. */
 const TTL_MS = 400;
@@ -32,7 +32,7 @@ export class LoadWatcher {
   /** Runs until `end` is called. A turn ends at its first failure, like a sequence of the workload. */
   async run(): Promise<void> {
     for (let turn = 0; !this.#over.signal.aborted; turn++) {
-      await this.#watch(utf8(loadRecordKey('watched', turn))).catch((error: unknown) => {
+      await this.#watch(loadRecordKey('watched', turn)).catch((error: unknown) => {
         if (!(error instanceof TangaroaError)) throw error;
       });
       await sleep(REST_MS);
@@ -43,7 +43,8 @@ export class LoadWatcher {
     this.#over.abort();
   }
 
-  async #watch(key: Uint8Array): Promise<void> {
+  async #watch(name: string): Promise<void> {
+    const key = utf8(name);
     const model = new KeyValueModel();
     const get = { type: 'get', key } as const;
     const send = async (command: KeyValueCommand): Promise<LoadAnswer> => {
@@ -71,15 +72,24 @@ export class LoadWatcher {
       pending.answered(reported.value as LoadAnswer);
       return true;
     };
-    /** The value outlives its time if the leader's clock is behind (N1). */
+    const exists = (): boolean => model.cells.has(toHex(key));
+    /** The value outlives its time only if the leader's clock is behind (N1), which a dated write reveals. */
     const expire = async (): Promise<boolean> => {
       await sleep(Math.max(0, expiresAtMs + REST_MS - Date.now()));
       await send(get);
-      return model.cells.size === 0;
+      if (!exists()) return true;
+      await send({
+        type: 'transaction',
+        compares: [],
+        then: datedOperations(`${name}/time`),
+        else: [],
+      });
+      await send(get);
+      return !exists();
     };
     try {
       await expectReport(() => Promise.resolve());
-      if (model.cells.size > 0 && !(await expectReport(expire))) return;
+      if (exists() && !(await expectReport(expire))) return;
       await expectReport(() => send({ type: 'put', key, value: utf8('written') }));
       await expectReport(() => send({ type: 'delete', key }));
     } finally {

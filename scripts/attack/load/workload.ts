@@ -16,9 +16,26 @@ export const LOAD_TTL_MS = 86_400_000;
 /** The first has expired at almost any later entry. The second outlives its sequence, unless the cluster is slow. */
 const SHORT_TTLS_MS = [1, 500];
 
+/** Finds the beginning of a value of the load. */
+export const LOAD_VALUE_PATTERN = /lab\/[\w/]+ was written/u;
+
 /** The first key of a sequence, and the prefix of its other keys. */
 export function loadRecordKey(client: string, number: number): string {
   return `lab/${client}/${String(number).padStart(DIGITS, '0')}`;
+}
+
+/** Writes a value and reads it back. Its expiry reveals the timestamp of the entry. */
+export function datedOperations(name: string): readonly KeyValueOperation[] {
+  const put = { ...putOf(name, 'written'), ttlMs: LOAD_TTL_MS };
+  return [put, { type: 'get', key: put.key }];
+}
+
+function putOf(name: string, text: string): PutCommand {
+  return {
+    type: 'put',
+    key: utf8(name),
+    value: utf8(`${name} was ${text} `.padEnd(VALUE_BYTES, '.')),
+  };
 }
 
 /**
@@ -27,16 +44,8 @@ export function loadRecordKey(client: string, number: number): string {
  */
 export function loadSequence(prefix: string, nowMs: number): readonly KeyValueCommand[] {
   const key = (name: string): Uint8Array => utf8(prefix + name);
-  const put = (name: string, text = 'written'): PutCommand => ({
-    type: 'put',
-    key: key(name),
-    value: utf8(`${prefix}${name} was ${text} `.padEnd(VALUE_BYTES, '.')),
-  });
-  /** The expiry of this value reveals the timestamp of its entry. */
-  const dated = (name: string): readonly KeyValueOperation[] => [
-    { ...put(name), ttlMs: LOAD_TTL_MS },
-    { type: 'get', key: key(name) },
-  ];
+  const put = (name: string, text = 'written'): PutCommand => putOf(prefix + name, text);
+  const dated = (name: string): readonly KeyValueOperation[] => datedOperations(prefix + name);
   const brief = SHORT_TTLS_MS.map((ttlMs) => ({ ...put(`/ttl-${ttlMs}`), ttlMs }));
   const getBrief = brief.map((one) => ({ type: 'get', key: one.key }) as const);
   const range = prefixRange(key(''));

@@ -199,6 +199,18 @@ test.each<[what: string, change: Partial<RoundMeasurements>, isCertain: boolean]
   expect(/^not judged: .*the machine was overloaded/u.test(reasons.join())).toBe(!isCertain);
 });
 
+test.each([
+  [1, 'failed'],
+  [4, 'failed'],
+  [5, 'broken'],
+  [333, 'broken'],
+])('after a stall of two election timeouts, %i elections have %s', (elections, verdict) => {
+  const service = { ...load().service, stalledShare: 0.9, stalledMs: 1_500 };
+  const terms = { leader: 'node2', before: 1, after: 1 + elections };
+  const round = makeRound({ terms, load: { ...load(), service } });
+  expect(makeAttackResult(FOLLOWER_ATTACK, [round]).verdict).toBe(verdict);
+});
+
 test.each<Partial<RoundMeasurements>>([
   { audits: [] },
   { unaudited: ['node3: timeout'] },
@@ -206,6 +218,7 @@ test.each<Partial<RoundMeasurements>>([
   { unreadLogs: ['node3: damaged'] },
   { load: { ...load(), service: { ...load().service, watch: null } } },
   { load: { ...load(), answers: { ...load().answers, checked: 0 } } },
+  { load: { ...load(), answers: { ...load().answers, shared: 0 } } },
 ])('a check that did not run has failed: %#', (change) => {
   expect(makeAttackResult(LEADER_ATTACK, [makeRound(change)]).verdict).toBe('failed');
 });

@@ -129,6 +129,15 @@ test.for([
   },
 );
 
+test('the stalls before the attack explain no election', () => {
+  const samples = [
+    { atMs: 1_000, stalledMs: 0 },
+    { atMs: 5_000, stalledMs: 2_000 },
+  ];
+  const clients = [{ name: 'load1', inFlight: 1, done: [] }];
+  expect(measureService(clients, [], PHASES, samples, makeRound().limits).stalledMs).toBe(1_500);
+});
+
 test('the monitor notices that its process did not run', async () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'tangaroa-stalls-'));
   const monitor = new StallMonitor();

@@ -8,7 +8,8 @@ import { resultToAnswer } from '../../../src/client/answers.ts';
 import type { GetAnswer, PutOptions } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
 import { clientError } from '../../../src/client/error-messages.ts';
-import type { KeyValueCommand } from '../../../src/key-value/command.ts';
+import type { KeyValueCommand, TransactionCommand } from '../../../src/key-value/command.ts';
+import type { KeyValueResult } from '../../../src/key-value/result.ts';
 import { KeyValueModel } from '../../../scripts/sim/simulator/checkers/model.ts';
 import { makeAttackResult } from '../reports.ts';
 import { LEADER_ATTACK, load, makeRound } from '../rounds.ts';
@@ -18,19 +19,34 @@ const LIMITS = { ...makeRound().limits, waitMs: 500 };
 /** Returns what a watch reports instead of the true answer; null for nothing. */
 type Lie = (answer: GetAnswer, last: GetAnswer | null) => GetAnswer | null;
 
-async function judge(lie: Lie): Promise<string> {
+interface LeaderFlaws {
+  /** How far the leader's clock is behind. */
+  readonly behindMs?: number;
+  /** Whether its gets still show a value that has expired. */
+  readonly showsExpired?: boolean;
+}
+
+async function judge(
+  lie: Lie,
+  { behindMs = 0, showsExpired = false }: LeaderFlaws = {},
+): Promise<string> {
   const [model, history] = [new KeyValueModel(), new ClientHistory()];
   let [index, watches] = [0, 0];
-  const execute = (command: KeyValueCommand) => {
-    const result = model.execute(command, { index: ++index, order: 0, nowMs: Date.now() });
+  let expiring: KeyValueResult | undefined;
+  const execute = (command: KeyValueCommand, showsOld = false) => {
+    let result = model.execute(command, { index: ++index, order: 0, nowMs: Date.now() - behindMs });
+    if (result.type === 'get' && result.found?.expiresAtMs !== undefined) expiring = result;
+    if (result.type === 'get' && result.found === null && showsOld) result = expiring ?? result;
     const provenance = { index: BigInt(index), verified: false, node: null };
     return Promise.resolve(resultToAnswer(command.type, result, provenance));
   };
   const leader = {
     put: (key: Uint8Array, value: Uint8Array, { expiresAtMs }: PutOptions) =>
       execute({ type: 'put', key, value, expiresAtMs }),
-    get: (key: Uint8Array) => execute({ type: 'get', key }),
+    get: (key: Uint8Array) => execute({ type: 'get', key }, showsExpired),
     delete: (key: Uint8Array) => execute({ type: 'delete', key }),
+    transaction: (steps: Omit<TransactionCommand, 'type'>) =>
+      execute({ type: 'transaction', ...steps }),
     async *watch(key: Uint8Array) {
       if (++watches > 1) watcher.end();
       let last: GetAnswer | null = null;
@@ -90,3 +106,19 @@ test.concurrent.for<[what: string, lie: Lie, verdict: RegExp]>([
 ])('a watch that %s', async ([, lie, verdict], { expect }) => {
   expect(await judge(lie)).toMatch(verdict);
 });
+
+test.concurrent(
+  "a value may outlive its time if the leader's clock is behind",
+  async ({ expect }) => {
+    expect(await judge(HONEST, { behindMs: 400 })).toMatch(/^held/u);
+  },
+);
+
+test.concurrent(
+  'a value that outlives the time of the log is a false answer',
+  async ({ expect }) => {
+    expect(await judge(HONEST, { showsExpired: true })).toMatch(
+      /^fell: .*false answers .*value is "expires", not null/u,
+    );
+  },
+);
