@@ -14,22 +14,24 @@ import { LAB_ATTACKS, selectAttacks } from './catalogue.ts';
 import { runRound, type AttackRoundOptions } from './lab/round.ts';
 import { labHelpText, formatAttackListJson, formatAttackList } from './report/help.ts';
 import { htmlReport } from './report/page.ts';
-import { textReport } from './report/text.ts';
+import { comparisonText, textReport } from './report/text.ts';
 import {
   LAB_EXIT_CODES,
   exitCodeOf,
-  readLabReport,
-  serializeLabReport,
+  readLabReports,
+  serializeLabReports,
   type LabReport,
 } from './result.ts';
 import { attackOfScript } from './script-attack.ts';
 import { compileScript, ScriptError } from '../sim/attack-script-file.ts';
 import { describeLeftOut, runAttackSession } from './session.ts';
+import { stopOnSignals } from './signals.ts';
+import { WeakenedBuilds } from './weakened-builds.ts';
 
 async function resolveAttacks({
   name,
   scripts,
-  protocol,
+  variants,
   links,
 }: RunAttacksCommand): Promise<readonly LabAttack[]> {
   const named = [...(await withUsageErrors(() => selectAttacks(name)))];
@@ -37,34 +39,27 @@ async function resolveAttacks({
   const twice = named.find((attack, at) => named.findIndex((one) => one.name === attack.name) < at);
   if (twice !== undefined)
     throw new UsageError(`two attacks are called '${twice.name}': rename one`);
-  const possible = named.filter((attack) => applicableProtocols(attack).includes(protocol));
-  if (possible.length === 0) throw new UsageError(`no attack of '${name}' applies to ${protocol}`);
+  const protocols = [...new Set(variants.map(({ protocol }) => protocol))];
+  const possible = named.filter((attack) =>
+    applicableProtocols(attack).some((one) => protocols.includes(one)),
+  );
+  if (possible.length === 0)
+    throw new UsageError(`no attack of '${name}' applies to ${protocols.join(' or ')}`);
   if (links === 'encrypted' && possible.every(needsPlainLinks))
     throw new UsageError(describeLeftOut(possible));
   return possible;
 }
 
-/** Aborts at the first signal. Later signals change nothing, because only the cleanup is left. */
-function stopOnSignals(): AbortSignal {
-  const stop = new AbortController();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.on(signal, () => {
-      if (!stop.signal.aborted) process.stderr.write('stopping … ');
-      stop.abort();
-    });
-  return stop.signal;
-}
-
 /** Writes to the terminal first, so that the results are not lost if a file cannot be written. */
 function writeReports(reports: readonly LabReport[], output: ReportOutputOptions): void {
   const { json, html } = output;
-  const [first] = reports;
-  if (json !== STANDARD_OUTPUT)
-    for (const report of reports) process.stdout.write(textReport(report, output));
-  if (json !== null && first !== undefined) {
-    if (json === STANDARD_OUTPUT) process.stdout.write(serializeLabReport(first));
-    else writeFileSync(json, serializeLabReport(first));
+  if (json !== STANDARD_OUTPUT) {
+    for (const [at, report] of reports.entries())
+      process.stdout.write(`${at > 0 ? '\n' : ''}${textReport(report, output)}`);
+    if (reports.length > 1) process.stdout.write(`\n${comparisonText(reports)}`);
   }
+  if (json === STANDARD_OUTPUT) process.stdout.write(serializeLabReports(reports));
+  else if (json !== null) writeFileSync(json, serializeLabReports(reports));
   if (html !== null) writeFileSync(html, htmlReport(reports));
 }
 
@@ -89,11 +84,17 @@ async function play(request: RunAttacksCommand): Promise<number> {
   const say = (text: string): void => void process.stderr.write(text);
   const { evidence } = request;
   if (evidence !== null) mkdirSync(evidence, { recursive: true });
+  using builds = new WeakenedBuilds();
+  // Builds before the first round, so that a failure costs no time, and no round shares the machine with the compiler.
+  for (const { without } of request.variants)
+    if (without !== undefined && !stop.aborted) builds.build(without);
   const playRound = (plan: AttackRoundOptions, signal: AbortSignal) =>
-    runRound(plan, { stop: signal, children, evidence });
-  const report = await runAttackSession(attacks, request, { play: playRound, stop, say });
-  writeReports([report], request);
-  return stop.aborted ? LAB_EXIT_CODES.stopped : exitCodeOf([report]);
+    plan.without === undefined
+      ? runRound(plan, { stop: signal, children, evidence })
+      : builds.play(plan.without, plan, { stop: signal, evidence });
+  const reports = await runAttackSession(attacks, request, { play: playRound, stop, say });
+  writeReports(reports, request);
+  return stop.aborted ? LAB_EXIT_CODES.stopped : exitCodeOf(reports);
 }
 
 async function perform(request: LabCommand): Promise<number> {
@@ -105,7 +106,7 @@ async function perform(request: LabCommand): Promise<number> {
       process.stdout.write((request.isJson ? formatAttackListJson : formatAttackList)(LAB_ATTACKS));
       return LAB_EXIT_CODES.held;
     case 'from': {
-      const reports = await withUsageErrors(() => request.files.map(readLabReport));
+      const reports = await withUsageErrors(() => request.files.flatMap(readLabReports));
       writeReports(reports, request);
       return exitCodeOf(reports);
     }

@@ -18,7 +18,7 @@ export function buildUnchanged(root: string): void {
   runNode(root, 'scripts/attack.mjs', '--list');
 }
 
-/** Copies the repository's build to `build`, which must be inside it, and compiles the `changed` files into the copy. */
+/** Copies the repository's build to `build`, from where its packages must resolve, and compiles the `changed` files into the copy. */
 export function buildMutant(root: string, changed: SourceFiles, build: string): void {
   const modules = readdirSync(join(root, 'src')).map((name) => `dist/${name}`);
   const filter = (path: string): boolean => !/\.(?:map|d\.ts)$/u.test(path);

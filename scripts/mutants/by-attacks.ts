@@ -2,7 +2,8 @@
  * Pairs attacks of the lab with mutants that lack the defence against them. Each attack must break its mutant, so that
  * `held` on the real build means that the defence stopped it. Where two defences overlap, the mutant lacks both.
  */
-import { MUTANTS } from './catalogue.ts';
+import { mutantNamed } from './catalogue.ts';
+import { DEFENCES } from './defences.ts';
 import { MutantError, type Mutant, type SourceEdit } from './mutant.ts';
 
 export interface AttackPair {
@@ -18,12 +19,6 @@ export interface AttackPair {
   readonly isQuick?: boolean;
 }
 
-function named(name: string): Mutant {
-  const found = MUTANTS.find((one) => one.name === name);
-  if (found === undefined) throw new MutantError(`there is no mutant ${name}`);
-  return found;
-}
-
 function mutant(name: string, rule: string, why: string, ...edits: SourceEdit[]): Mutant {
   return { name, rule, why, edits };
 }
@@ -31,13 +26,6 @@ function mutant(name: string, rule: string, why: string, ...edits: SourceEdit[])
 function either(a: RegExp, b: RegExp): RegExp {
   return new RegExp(`${a.source}|${b.source}`, 'u');
 }
-
-const REQUESTS_UNSIGNED = mutant(
-  'request-signatures-unchecked',
-  'C1',
-  'only a client can make its requests',
-  ['(signing) => ed25519.verify(signature, signing, publicKey)', '() => true'],
-);
 
 const REPEATS_EXECUTED = mutant(
   'repeats-undetected',
@@ -48,14 +36,6 @@ const REPEATS_EXECUTED = mutant(
     'const status = this.#sessionOf(session)?.classify(first, count, digest);',
     "const status = this.#sessionOf(session)?.classify(first, count, digest); if (status?.type !== 'repeat') return { type: 'new' };",
   ],
-);
-
-const HANDSHAKES_UNCHECKED = mutant(
-  'handshakes-unchecked',
-  'L1',
-  'only a listed key opens a link',
-  ['keys.find((each) => verify(signature, message, each))', 'keys[0]'],
-  ['keys.find((each) => this.#deps.verify(signature, message, each))', 'keys[0]'],
 );
 
 const LOST = /an acknowledged write is (?:missing|not in its log entry)/u;
@@ -73,34 +53,26 @@ const STALLED = either(either(OUTAGE, DEPOSED), /took \d+ % of the throughput/u)
 const DATA: readonly AttackPair[] = [
   {
     attack: 'rewrite-history',
-    mutant: mutant('no-hash-chain', 'N2', 'the hash of an entry covers all earlier entries', [
-      'headerCodec.write(writer.text(ENTRY_TAG), header)',
-      'headerCodec.write(writer.text(ENTRY_TAG), { ...header, parent: header.payloadDigest })',
-    ]),
+    mutant: DEFENCES['hash-chain'].mutant,
     harm: FORKED,
     guarantees: ['different entries'],
     isQuick: true,
   },
   {
     attack: 'equivocate',
-    mutant: named('quorum-f-plus-1'),
+    mutant: mutantNamed('quorum-f-plus-1'),
     harm: FORKED,
     guarantees: ['different entries'],
   },
   {
     attack: 'withheld-certificate',
-    mutant: named('no-election-restriction'),
+    mutant: mutantNamed('no-election-restriction'),
     harm: FORKED,
     guarantees: ['different entries'],
   },
   {
     attack: 'commit-early',
-    mutant: mutant(
-      'quorums-uncounted',
-      'N4, N5',
-      'a certificate needs the signatures of a quorum',
-      ["if (!isQuorum(signatures.keyring.voters, signers)) return failAsInvalid('no quorum');", ''],
-    ),
+    mutant: DEFENCES['broadcast-responses'].mutant,
     harm: FORKED,
     guarantees: ['Certificates cannot be forged'],
     isQuick: true,
@@ -156,7 +128,7 @@ const DATA: readonly AttackPair[] = [
 const CLIENTS: readonly AttackPair[] = [
   {
     attack: 'forge-requests',
-    mutant: REQUESTS_UNSIGNED,
+    mutant: DEFENCES.signatures.mutant,
     harm: FORGED,
     guarantees: ['forge or alter a request'],
     isQuick: true,
@@ -172,7 +144,7 @@ const CLIENTS: readonly AttackPair[] = [
   },
   {
     attack: 'forged-base',
-    mutant: named('index-0-unchecked'),
+    mutant: mutantNamed('index-0-unchecked'),
     harm: FORGED,
     guarantees: ['forge or alter a request'],
   },
@@ -198,7 +170,7 @@ const CLIENTS: readonly AttackPair[] = [
   },
   {
     attack: 'forged-forward',
-    mutant: REQUESTS_UNSIGNED,
+    mutant: DEFENCES.signatures.mutant,
     harm: FORGED,
     guarantees: ['forge or alter a request'],
   },
@@ -216,19 +188,20 @@ const CLIENTS: readonly AttackPair[] = [
   },
   {
     attack: 'wrong-results',
-    mutant: named('one-reply-believed'),
+    mutant: DEFENCES['reply-quorum'].mutant,
     harm: FALSE_ANSWER,
     guarantees: ['never accepts a false answer', 'linearizable'],
+    isQuick: true,
   },
   {
     attack: 'false-acknowledgement',
-    mutant: named('one-reply-believed'),
+    mutant: mutantNamed('one-reply-believed'),
     harm: LOST,
     guarantees: ['never lost', 'never accepts a false answer'],
   },
   {
     attack: 'swapped-answers',
-    mutant: named('answer-to-any-query'),
+    mutant: mutantNamed('answer-to-any-query'),
     harm: /returned the value of/u,
     guarantees: ['never accepts a false answer'],
   },
@@ -252,17 +225,14 @@ const CLIENTS: readonly AttackPair[] = [
 const PROGRESS: readonly AttackPair[] = [
   {
     attack: 'vote-flood',
-    mutant: named('no-suspicion-quorum'),
+    mutant: DEFENCES['lazy-voting'].mutant,
     harm: either(DEPOSED, OUT_OF_TURN),
     guarantees: ['neither begin a term'],
     isQuick: true,
   },
   {
     attack: 'false-leader',
-    mutant: mutant('vote-bundles-unchecked', 'E4', 'only the votes of a quorum make a leader', [
-      'return checkVoteBundle(bundle, signatures);',
-      'return null;',
-    ]),
+    mutant: DEFENCES['vote-bundles'].mutant,
     // A false leader may choose a base below committed entries.
     harm: either(DEPOSED, FORKED),
     guarantees: ['neither begin a term'],
@@ -274,9 +244,9 @@ const PROGRESS: readonly AttackPair[] = [
       'old-heartbeats-suffice',
       'M2, S1, S5',
       'old heartbeats do not keep a dead leader in office, even if no request is timed',
-      ...named('heartbeat-sequence-ignored').edits,
-      ...named('no-stalled-timer').edits,
-      ...named('slow-leader-kept').edits,
+      ...mutantNamed('heartbeat-sequence-ignored').edits,
+      ...mutantNamed('no-stalled-timer').edits,
+      ...mutantNamed('slow-leader-kept').edits,
     ),
     harm: OUTAGE,
     guarantees: ['silent, stalls, censors', 'Replayed messages'],
@@ -297,10 +267,16 @@ const PROGRESS: readonly AttackPair[] = [
 const STRANGERS: readonly AttackPair[] = [
   {
     attack: 'other-member',
-    mutant: HANDSHAKES_UNCHECKED,
+    mutant: DEFENCES.handshake.mutant,
     harm: /accepted an intruder/u,
     guarantees: ['Strangers receive no byte'],
     isQuick: true,
+  },
+  {
+    attack: 'false-follower',
+    mutant: DEFENCES.handshake.mutant,
+    harm: /a stranger that poses as \w+ got the log/u,
+    guarantees: ['Strangers receive no byte'],
   },
 ];
 

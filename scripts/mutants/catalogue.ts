@@ -5,7 +5,7 @@ import { MESSAGE_MUTANTS } from './by-messages.ts';
 import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS } from './by-seeds.ts';
 import { TEST_MUTANTS } from './by-tests.ts';
-import type { Mutant } from './mutant.ts';
+import { MutantError, type Mutant } from './mutant.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...SCENARIO_MUTANTS,
@@ -15,3 +15,10 @@ export const MUTANTS: readonly Mutant[] = [
   ...MESSAGE_MUTANTS,
   ...GUARANTEE_MUTANTS,
 ];
+
+/** @throws MutantError */
+export function mutantNamed(name: string): Mutant {
+  const found = MUTANTS.find((one) => one.name === name);
+  if (found === undefined) throw new MutantError(`there is no mutant ${name}`);
+  return found;
+}

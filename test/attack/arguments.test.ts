@@ -23,6 +23,8 @@ describe('requests', () => {
       table: false,
       evidence: null,
       ...DEFAULT_ROUND_OPTIONS,
+      protocol: undefined,
+      variants: [{ protocol: 'tangaroa' }],
     });
   });
 
@@ -43,11 +45,22 @@ describe('requests', () => {
       clients: 2,
       minutes: 5,
       seed: 4_294_967_295,
-      protocol: 'raft',
+      variants: [{ protocol: 'raft' }],
       verbose: true,
       table: true,
       html: 'x.html',
     });
+  });
+
+  test('each protocol runs as it is, and without each named defence that it has', () => {
+    const flags = ['--protocol', 'raft,tangaroa,raft', '--without', 'signatures, handshake'];
+    expect((read('all', ...flags) as RunAttacksCommand).variants).toEqual([
+      { protocol: 'raft' },
+      { protocol: 'raft', without: 'handshake' },
+      { protocol: 'tangaroa' },
+      { protocol: 'tangaroa', without: 'signatures' },
+      { protocol: 'tangaroa', without: 'handshake' },
+    ]);
   });
 
   test('--json alone means standard output', () => {
@@ -77,6 +90,17 @@ describe('errors name the wrong argument', () => {
     [['all', '--rogues', '4'], /--rogues takes whole numbers from 1 to 3/u],
     [['all', '--rogues', '0'], /--rogues/u],
     [['all', '--standbys', '9'], /--standbys takes whole numbers from 0 to 8, not '9'/u],
+    [['all', '--protocol', 'raft,'], /--protocol is tangaroa or raft, not ''/u],
+    [['all', '--protocol', 'raft,tangaroa', '--nodes', '3'], /--nodes/u],
+    [['all', '--protocol', 'tangaroa,raft', '--standbys', '1'], /--standbys is for tangaroa/u],
+    [
+      ['all', '--without', 'toString'],
+      /--without takes signatures, .*reply-quorum, not 'toString'/u,
+    ],
+    [
+      ['all', '--without', 'signatures', '--protocol', 'raft'],
+      /plain Raft always lacks signatures/u,
+    ],
     [['all', '--standbys', '1', '--protocol', 'raft'], /--standbys is for tangaroa/u],
     [['all', '--seconds', '0'], /--seconds takes a number above 0/u],
     [['all', '--seconds', '1e2'], /--seconds/u],
@@ -109,8 +133,12 @@ test('the reported command repeats the run', () => {
     inFlight: 64,
     clients: 8,
   } as const;
-  const asked = (command: string): RunAttacksCommand =>
-    read(...command.replace('npm run attack -- ', '').split(' ')) as RunAttacksCommand;
+  const asked = (command: string) => {
+    const parsed = read(...command.replace('npm run attack -- ', '').split(' '));
+    return { ...parsed, ...(parsed as RunAttacksCommand).variants.at(-1) };
+  };
+  const weakened = { ...options, without: 'handshake' } as const;
+  expect(asked(formatRunCommand(weakened))).toMatchObject(weakened);
   expect(asked(formatRunCommand(options))).toMatchObject(options);
   expect(formatRunCommand(LAB_RUN_OPTIONS)).toBe('npm run attack -- all --seed 42');
   expect(formatRunCommand({ ...LAB_RUN_OPTIONS, standbys: 1 })).toContain(' --standbys 1');

@@ -142,11 +142,12 @@ test.for([
 describe('reports', () => {
   async function reportOf(attacks: readonly LabAttack[], ...flags: string[]) {
     const asked = parseLabArguments(['all', '--seed', '3', ...flags]) as RunAttacksCommand;
-    return runAttackSession(attacks, asked, {
+    const [report] = await runAttackSession(attacks, asked, {
       play: () => Promise.resolve(makeRound()),
       stop: new AbortController().signal,
       say: () => undefined,
     });
+    return report!;
   }
 
   test('--encrypted leaves out an attack that needs plain links, and names it', async () => {

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readLabReport, serializeLabReport } from '../../scripts/attack/result.ts';
+import { readLabReport, readLabReports, serializeLabReports } from '../../scripts/attack/result.ts';
 import { makeLabReport, makeAttackResult } from './reports.ts';
 import { makeRound, LEADER_ATTACK, OUTSIDER_ATTACK } from './rounds.ts';
 
@@ -21,7 +21,7 @@ test("a report is one line, is read back unchanged, and leaves out the lab's int
     makeAttackResult(LEADER_ATTACK, [makeRound()], { failures }),
     makeAttackResult(OUTSIDER_ATTACK, []),
   ]);
-  const text = serializeLabReport(report);
+  const text = serializeLabReports([report]);
   expect(text.match(/\n/gu)).toHaveLength(1);
   expect(read(text)).toEqual({ format: 'tangaroa-attack 2', ...report });
   for (const word of ['convicts', 'tangaroa":[', 'ledgers']) expect(text).not.toContain(word);
@@ -29,7 +29,7 @@ test("a report is one line, is read back unchanged, and leaves out the lab's int
 
 test('a report of a release that had only plain links is read as such', () => {
   const report = makeLabReport([makeAttackResult(LEADER_ATTACK, [makeRound()])]);
-  const older = serializeLabReport(report).replaceAll('"links":"plain",', '');
+  const older = serializeLabReports([report]).replaceAll('"links":"plain",', '');
   expect(older).not.toContain('"links"');
   expect(read(older)).toEqual({ format: 'tangaroa-attack 2', ...report });
 });
@@ -39,4 +39,12 @@ test('an error names a file that contains no report', () => {
     expect(() => read(text)).toThrow(/report\.json is not what --json wrote/u);
   expect(() => read('')).toThrow(RangeError);
   expect(() => readLabReport(path.join(directory, 'none'))).toThrow(/none: ENOENT/u);
+});
+
+test('the reports of several variants are one line of JSON, too', () => {
+  const results = [makeAttackResult(LEADER_ATTACK, [makeRound()])];
+  const reports = [makeLabReport(results), makeLabReport(results, { without: 'hash-chain' })];
+  const file = path.join(directory, 'variants.json');
+  writeFileSync(file, JSON.stringify(JSON.parse(serializeLabReports(reports)), null, 2));
+  expect(readLabReports(file)).toEqual(reports);
 });

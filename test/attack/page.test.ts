@@ -101,7 +101,7 @@ test('the page escapes every text of a report file', () => {
 describe('curves', () => {
   const chart = (...rounds: ReturnType<typeof makeRound>[]): string | null =>
     throughputChart('liar', [
-      { protocol: 'tangaroa', result: makeAttackResult(LEADER_ATTACK, rounds) },
+      { options: { protocol: 'tangaroa' }, result: makeAttackResult(LEADER_ATTACK, rounds) },
     ]);
 
   test('phases are marked', () => {

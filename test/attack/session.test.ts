@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { DEFAULT_ROUND_OPTIONS, type RunAttacksCommand } from '../../scripts/attack/arguments.ts';
 import type { RoundMeasurements, AttackRoundOptions } from '../../scripts/attack/lab/round.ts';
 import { runAttackSession } from '../../scripts/attack/session.ts';
-import { makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
+import { makeAudit, makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
 
 function asked(change: Partial<RunAttacksCommand> = {}): RunAttacksCommand {
   const telling = { json: null, html: null, verbose: false, table: false, evidence: null };
@@ -10,6 +10,7 @@ function asked(change: Partial<RunAttacksCommand> = {}): RunAttacksCommand {
     type: 'play',
     name: 'all',
     scripts: [],
+    variants: [{ protocol: 'tangaroa' }],
     seed: 9,
     ...DEFAULT_ROUND_OPTIONS,
     ...telling,
@@ -26,7 +27,7 @@ interface Scene {
 async function session({ request, stop = new AbortController(), play = () => makeRound() }: Scene) {
   const plans: AttackRoundOptions[] = [];
   let said = '';
-  const report = await runAttackSession([LEADER_ATTACK, FOLLOWER_ATTACK], asked(request), {
+  const reports = await runAttackSession([LEADER_ATTACK, FOLLOWER_ATTACK], asked(request), {
     play: async (plan) => {
       plans.push(plan);
       return Promise.resolve(play(plan));
@@ -34,7 +35,7 @@ async function session({ request, stop = new AbortController(), play = () => mak
     stop: stop.signal,
     say: (text) => void (said += text),
   });
-  return { plans, report, said };
+  return { plans, reports, report: reports[0]!, said };
 }
 
 test('a session runs each attack once in every round, with the seed of the round', async () => {
@@ -51,6 +52,24 @@ test('a session runs each attack once in every round, with the seed of the round
     ['nuisance', 2],
   ]);
   expect(said).toContain('round 2 of 2, 1 of 2: liar … held, 1000/s before, 1000/s during\n');
+});
+
+test('each attack meets all variants in turn, with one seed, and only the real build is promised anything', async () => {
+  const variants = [
+    { protocol: 'raft' },
+    { protocol: 'tangaroa' },
+    { protocol: 'tangaroa', without: 'signatures' },
+  ] as const;
+  const { plans, reports, said } = await session({
+    request: { variants, seed: null },
+    play: () => makeRound({ audits: [makeAudit({ foreign: 1 })] }),
+  });
+  expect(plans).toMatchObject(
+    ['liar', 'nuisance'].flatMap((name) => variants.map((one) => ({ ...one, attack: { name } }))),
+  );
+  expect(new Set(plans.map(({ seed }) => seed)).size).toBe(1);
+  expect(reports.map(({ results }) => results[0]?.verdict)).toEqual(['fell', 'broken', 'fell']);
+  expect(said).toContain('3 of 6: liar against Tangaroa without signatures … fell');
 });
 
 test('seeds wrap around', async () => {

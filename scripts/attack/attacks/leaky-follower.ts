@@ -28,6 +28,7 @@ import { runRoundRobin, untilAttackEnds, type TargetNode } from '../attacker/pac
 import { peerOnlyFrames } from '../attacker/peer-frames.ts';
 import { attemptIntrusion } from '../attacker/unauthenticated.ts';
 import { searchLeakedData } from './dumping.ts';
+import { FALSE_FOLLOWER } from './false-follower.ts';
 import { abuseClientKeys } from './snooping.ts';
 
 /** A claimed identity, with its description for the report. */
@@ -216,6 +217,7 @@ export const LEAKY_FOLLOWER_ATTACKS: readonly OutsiderAttack[] = [
       );
     },
   },
+  FALSE_FOLLOWER,
   {
     name: 'wrong-role',
     tries:

@@ -1,6 +1,7 @@
 /** Computes the result of one attack from its rounds. */
 import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
+import type { BuildVariant } from '../arguments.ts';
 import {
   controlledMemberCount,
   attackScriptOf,
@@ -21,9 +22,8 @@ import { assessRound, overloadOf } from './judge.ts';
 import type { RoundMeasurements } from './round.ts';
 import { ATTACK_TOLERANCES } from './targets.ts';
 
-export interface AttackRounds {
+export interface AttackRounds extends BuildVariant {
   readonly attack: LabAttack;
-  readonly protocol: ProtocolName;
   /** The links that the run asks for. */
   readonly links: LinkKind;
   readonly nodes: number;
@@ -34,9 +34,10 @@ export interface AttackRounds {
 }
 
 export function summarizeAttack(played: AttackRounds): AttackResult {
-  const { attack, protocol, nodes, failures } = played;
+  const { attack, protocol, without, nodes, failures } = played;
   const rogues = controlledMemberCount(attack, played);
-  const isPromised = protocol === 'tangaroa' && rogues <= faultModelOf(protocol)(nodes);
+  const isPromised =
+    protocol === 'tangaroa' && without === undefined && rogues <= faultModelOf(protocol)(nodes);
   const rounds = played.rounds.map((round) => roundResult(round, attack, protocol));
   const medians = mediansOf(rounds);
   const slowed = medians === null ? [] : throughput(attack, medians, rounds.length);

@@ -1,6 +1,5 @@
 /** The HTML section for one attack: its description, throughput chart and outcome. */
 import { element, type Markup } from '../../lib/html/svg.ts';
-import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { AttackResult, LabRunOptions } from '../result.ts';
 import { formatRoundCommand } from './command.ts';
 import { throughputChart } from './curve.ts';
@@ -12,7 +11,6 @@ import { clusterLabel } from './words.ts';
 export interface AttackCardData {
   readonly attack: AttackResult['attack'];
   readonly outcomes: readonly {
-    readonly protocol: ProtocolName;
     readonly options: LabRunOptions;
     readonly result: AttackResult;
   }[];
@@ -40,17 +38,13 @@ const BY: Readonly<Record<AttackResult['attack']['by'], string>> = {
   disk: "an attack on a member's disk",
 };
 
-function outcome({ protocol, options, result }: AttackCardData['outcomes'][number]): Markup {
+function outcome({ options, result }: AttackCardData['outcomes'][number]): Markup {
   const { reasons, rounds, isPromised } = result;
   const unguaranteed = isPromised
     ? []
     : [element('span', { class: 'by' }, 'nothing is guaranteed here')];
   return element('div', { class: 'outcome' }, [
-    element('h4', {}, [
-      clusterLabel(protocol, result.links),
-      verdictBadge(result),
-      ...unguaranteed,
-    ]),
+    element('h4', {}, [clusterLabel(options, result.links), verdictBadge(result), ...unguaranteed]),
     ...(reasons.length === 0
       ? []
       : [

@@ -2,13 +2,15 @@
 import { median } from '../../lib/figures/statistics.ts';
 import { lineChart, type ChartSeries } from '../../lib/html/line-chart.ts';
 import { roundTickStep } from '../../lib/html/scale.ts';
+import { SERIES_COLOR_COUNT } from '../../lib/html/style.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
+import type { BuildVariant } from '../arguments.ts';
 import type { LinkKind } from '../attack.ts';
 import type { AttackResult, RoundResult } from '../result.ts';
 import { clusterLabel } from './words.ts';
 
-export interface ProtocolResult {
-  readonly protocol: ProtocolName;
+export interface VariantResult {
+  readonly options: BuildVariant;
   readonly result: AttackResult;
 }
 
@@ -34,8 +36,10 @@ const HEIGHT = 200;
 const TARGETED_RATIO = 0.7;
 
 /** Null if no round was played, or if nothing was acknowledged before the attack. */
-export function throughputChart(name: string, outcomes: readonly ProtocolResult[]): string | null {
-  const series = outcomes.flatMap((one) => seriesOf(one, outcomes.length > 1));
+export function throughputChart(name: string, outcomes: readonly VariantResult[]): string | null {
+  const series = outcomes.flatMap((one) =>
+    seriesOf(one, colorOf(one, outcomes), outcomes.length > 1),
+  );
   const first = outcomes.find(({ result }) => result.rounds.length > 0)?.result.rounds;
   if (first === undefined || series.every(({ points }) => points.length === 0)) return null;
   const spans = spansOf(first);
@@ -54,10 +58,26 @@ export function throughputChart(name: string, outcomes: readonly ProtocolResult[
   });
 }
 
-function seriesOf({ protocol, result }: ProtocolResult, isBeside: boolean): readonly ChartSeries[] {
+/** The real builds have fixed colours. Weakened ones take the others in turn. */
+function colorOf(one: VariantResult, all: readonly VariantResult[]): number {
+  const fixed = ({ options, result }: VariantResult): number =>
+    COLORS[result.links][options.protocol];
+  const weakened = all.filter(({ options }) => options.without !== undefined);
+  if (!weakened.includes(one)) return fixed(one);
+  const taken = all.filter((other) => !weakened.includes(other)).map(fixed);
+  const free = [...Array<void>(SERIES_COLOR_COUNT).keys()].filter(
+    (color) => !taken.includes(color),
+  );
+  return free[weakened.indexOf(one) % free.length] as number;
+}
+
+function seriesOf(
+  { options, result }: VariantResult,
+  color: number,
+  isBeside: boolean,
+): readonly ChartSeries[] {
   const { rounds } = result;
-  const color = COLORS[result.links][protocol];
-  const label = clusterLabel(protocol, result.links);
+  const label = clusterLabel(options, result.links);
   const all = pointsOf(
     rounds.map((round) => ({ round, curve: round.curve })),
     medianBefore(rounds, 'all'),

@@ -7,6 +7,7 @@ import type { LabReport, AttackResult } from '../result.ts';
 import { attackCard, type AttackCardData } from './card.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatRunCommand } from './command.ts';
+import { compareVariants } from './comparison.ts';
 import { verdictBadge, LAB_REPORT_CSS } from './style.ts';
 import {
   GROUP_TITLES,
@@ -24,7 +25,7 @@ const LEAD =
 const RULES_LEGEND =
   'Codes such as S1 name rules in docs/specification/rules.md. Section numbers refer to protocol.md beside it.';
 
-/** Shows one report, or two of different protocols or links side by side. */
+/** Shows one report, or those of several variants side by side. */
 export function htmlReport(reports: readonly LabReport[]): string {
   const subjects = cardDataOf(reports);
   const cards = groupByAttackGroup(subjects, ({ attack }) => attack.group).flatMap(
@@ -38,6 +39,7 @@ export function htmlReport(reports: readonly LabReport[]): string {
     [
       element('h1', {}, TITLE),
       element('p', { class: 'lead' }, LEAD),
+      ...(reports.length > 1 ? [comparison(reports)] : []),
       ...reports.flatMap(heading),
       summary(subjects, reports),
       element('p', { class: 'note' }, RULES_LEGEND),
@@ -60,7 +62,7 @@ function cardDataOf(reports: readonly LabReport[]): readonly AttackCardData[] {
       const name = currentAttackName(attack.name);
       const subject = subjects.get(name) ?? { attack, outcomes: [] };
       subjects.set(name, subject);
-      subject.outcomes.push({ protocol: options.protocol, options, result });
+      subject.outcomes.push({ options, result });
     }
   return [...subjects.values()];
 }
@@ -77,6 +79,30 @@ function heading(report: LabReport): readonly Markup[] {
     element('p', { class: 'machine' }, formatHostInfo(machine, loadAtEnd)),
     ...[...noiseWarnings(report), ...notes].map((note) => element('p', { class: 'note' }, note)),
   ];
+}
+
+function comparison(reports: readonly LabReport[]): Markup {
+  const { variants, rows } = compareVariants(reports);
+  const titles = ['attack', ...variants.map(({ label }) => label)];
+  return element('section', { class: 'comparison' }, [
+    element('h2', {}, 'Attacks and variants'),
+    htmlTable({
+      columns: titles.map((title) => ({ title, left: true })),
+      rows: rows.map(({ attack, results }) => [
+        element(
+          'a',
+          { href: `#${results.find((result) => result !== null)?.attack.name}` },
+          attack,
+        ),
+        ...results.map((result) => (result === null ? '–' : verdictBadge(result))),
+      ]),
+    }),
+    element(
+      'ul',
+      {},
+      variants.map(({ lacks }) => element('li', {}, lacks)),
+    ),
+  ]);
 }
 
 function summary(subjects: readonly AttackCardData[], reports: readonly LabReport[]): Markup {
@@ -96,9 +122,9 @@ function summary(subjects: readonly AttackCardData[], reports: readonly LabRepor
 }
 
 function summaryRows({ attack, outcomes }: AttackCardData, isBeside: boolean) {
-  return outcomes.map(({ protocol, result }, at) => [
+  return outcomes.map(({ options, result }, at) => [
     at === 0 ? element('a', { href: `#${attack.name}` }, attack.name) : '',
-    isBeside ? clusterLabel(protocol, result.links) : attack.by,
+    isBeside ? clusterLabel(options, result.links) : attack.by,
     ...RESULT_COLUMNS.map(({ of }) => of(result)),
     verdictBadge(result),
   ]);

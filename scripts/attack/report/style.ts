@@ -9,6 +9,8 @@ export function verdictBadge(result: AttackResult): Markup {
 export const LAB_REPORT_CSS = `main{max-width:1000px}
 a{color:inherit;text-decoration-color:var(--axis);text-underline-offset:3px}
 .sum{font-size:16px;margin:18px 0 6px}
+.comparison th{white-space:normal}
+.comparison ul{margin:14px 0 0;padding-left:18px;font-size:14.5px;color:var(--soft)}
 h2.group{margin:46px 0 0}
 .attack{scroll-margin-top:16px;margin:18px 0}
 h3{font-size:19px;margin:0 0 8px;font-weight:640}

@@ -5,6 +5,7 @@ import type { ReportOutputOptions } from '../arguments.ts';
 import { verdictLabel, type LabReport, type AttackResult } from '../result.ts';
 import { RESULT_COLUMNS } from './columns.ts';
 import { formatReproduceCommand, formatRunCommand } from './command.ts';
+import { compareVariants } from './comparison.ts';
 import { verboseRoundLines } from './details.ts';
 import { describeAttackOutcome, hasLostAllNodes } from './outcome.ts';
 import {
@@ -57,6 +58,22 @@ export function textReport(
     hasTable ? paragraph(formatHostInfo(machine, loadAtEnd)) : '',
     `again: ${formatRunCommand(options)}\n`,
   ].join('');
+}
+
+/** The verdict of each attack against each variant, and what each variant lacks. */
+export function comparisonText(reports: readonly LabReport[]): string {
+  const { variants, rows } = compareVariants(reports);
+  const table = formatTable({
+    columns: ['attack', ...variants.map(({ label }) => label)].map((title) => ({
+      title,
+      left: true,
+    })),
+    rows: rows.map(({ attack, results }) => [
+      attack,
+      ...results.map((result) => (result === null ? '–' : verdictLabel(result))),
+    ]),
+  });
+  return `${table}\n${variants.map(({ lacks }) => paragraph(lacks)).join('')}`;
 }
 
 function hiddenOutput(results: readonly AttackResult[]): readonly string[] {

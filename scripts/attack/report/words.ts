@@ -1,6 +1,7 @@
 /** Formats the numbers and sentences that the terminal and HTML reports share. */
 import { median } from '../../lib/figures/statistics.ts';
 import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
+import type { BuildVariant } from '../arguments.ts';
 import type { AttackGroup, LinkKind } from '../attack.ts';
 import { ATTACK_TOLERANCES } from '../lab/targets.ts';
 import {
@@ -15,9 +16,13 @@ const NONE = '–';
 
 const LABELS: Readonly<Record<ProtocolName, string>> = { tangaroa: 'Tangaroa', raft: 'plain Raft' };
 
+export function variantLabel({ protocol, without }: BuildVariant): string {
+  return without === undefined ? LABELS[protocol] : `${LABELS[protocol]} without ${without}`;
+}
+
 /** Names a cluster in a place where results of several kinds may stand side by side. */
-export function clusterLabel(protocol: ProtocolName, links: LinkKind): string {
-  return links === 'encrypted' ? `${LABELS[protocol]}, encrypted` : LABELS[protocol];
+export function clusterLabel(variant: BuildVariant, links: LinkKind): string {
+  return links === 'encrypted' ? `${variantLabel(variant)}, encrypted` : variantLabel(variant);
 }
 
 /** A rounded number, or a dash if it is unknown. */
@@ -62,8 +67,7 @@ export function formatEvidenceHolders({ evidence }: AttackResult): string {
 
 /** The attacked cluster, and the number of rounds. */
 export function describeRunSetup({ options, results }: LabReport): string {
-  const { protocol, nodes } = options;
-  return `${LABELS[protocol]}, ${nodes} nodes, ${linksText(options.links, results)}; ${paceText(results)}`;
+  return `${variantLabel(options)}, ${options.nodes} nodes, ${linksText(options.links, results)}; ${paceText(results)}`;
 }
 
 /** An attack that needs encrypted links has them in a plain run, too. */
@@ -108,14 +112,10 @@ export function noiseWarnings({ options, results }: LabReport): readonly string[
 /** Explains why no guarantee applies in this setting; null if the guarantees cover all results. */
 export function describeMissingGuarantees({ options, results }: LabReport): string | null {
   if (results.every(({ isPromised }) => isPromised)) return null;
-  const { protocol, nodes, rogues } = options;
   const unguaranteed = results.filter(({ isPromised }) => !isPromised);
   const names = (verdict: AttackResult['verdict']): string[] =>
     unguaranteed.filter((one) => one.verdict === verdict).map(({ attack }) => attack.name);
-  const why =
-    protocol === 'raft'
-      ? 'Plain Raft tolerates crashes, and guarantees nothing when a member lies.'
-      : `The attacker controls ${pluralize(rogues, 'member')} of ${nodes}, which is more than f = ${faultModelOf(protocol)(nodes)}, so nothing is guaranteed.`;
+  const why = whyUnguaranteed(options);
   const [fell, held] = [names('fell'), names('held')];
   if (fell.length + held.length === 0) return why;
   const saw =
@@ -123,6 +123,14 @@ export function describeMissingGuarantees({ options, results }: LabReport): stri
       ? 'Nothing broke this time, which proves nothing.'
       : `The cluster fell to ${fell.join(', ')}.${held.length === 0 ? '' : ` Nothing was seen to break under ${held.join(', ')}.`}`;
   return `${why} ${saw}`;
+}
+
+function whyUnguaranteed({ protocol, without, nodes, rogues }: LabReport['options']): string {
+  if (protocol === 'raft')
+    return 'Plain Raft tolerates crashes, and guarantees nothing when a member lies.';
+  if (without !== undefined)
+    return `This build lacks the defence ${without}, so nothing is guaranteed.`;
+  return `The attacker controls ${pluralize(rogues, 'member')} of ${nodes}, which is more than f = ${faultModelOf(protocol)(nodes)}, so nothing is guaranteed.`;
 }
 
 /** The number of results with each verdict, such as `36 held, 1 broken`. */

@@ -58,6 +58,10 @@ export class WorkerProcess<Request extends { readonly type: string }> {
     }
   }
 
+  signal(name: NodeJS.Signals): void {
+    this.child.process.kill(name);
+  }
+
   /** Kills the process, in any state, and waits for its end. */
   async end(): Promise<void> {
     this.child.process.kill('SIGKILL');
