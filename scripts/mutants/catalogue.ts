@@ -6,6 +6,7 @@ import { SCENARIO_MUTANTS } from './by-scenarios.ts';
 import { SEED_MUTANTS } from './by-seeds.ts';
 import { TEST_MUTANTS } from './by-tests.ts';
 import { MutantError, type Mutant } from './mutant.ts';
+import { VERSION_MUTANTS } from './by-versions.ts';
 
 export const MUTANTS: readonly Mutant[] = [
   ...SCENARIO_MUTANTS,
@@ -14,6 +15,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...TEST_MUTANTS,
   ...MESSAGE_MUTANTS,
   ...GUARANTEE_MUTANTS,
+  ...VERSION_MUTANTS,
 ];
 
 /** @throws MutantError */

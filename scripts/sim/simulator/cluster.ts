@@ -35,6 +35,7 @@ import { BACKUP_INTERVAL_ENTRIES } from './snapshot-plan.ts';
 import { FrameTamperer } from './tampering.ts';
 import { SimTangaroa } from './tangaroa.ts';
 import { SimTrace } from './trace.ts';
+import type { SimPrograms } from './versions/programs.ts';
 import { keyValueAndEtcdMachine } from './combined-machine.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -67,6 +68,7 @@ interface SimClusterOptions {
 export class SimCluster implements SimClientEnvironment {
   readonly #runtime: SimClusterDeps;
   readonly makeMachine: () => RawMachine;
+  programs: SimPrograms | null = null;
   readonly plan: SimPlan;
   readonly random: Random;
   readonly traitorRandom: Random;

@@ -1,6 +1,6 @@
 /**
- * A state machine that combines the key-value service and the etcd service, for runs with clients of both. The first
- * byte of a command or of a record's key selects the service.
+ * A state machine that combines the key-value service with the etcd service or a custom one, for runs with clients of
+ * both. The first byte of a command or of a record's key selects the service.
  */
 import { CUSTOM_MACHINE_OPCODES } from '../../../src/base/node-codes.ts';
 import { etcdMachine } from '../../../src/etcd/machine/machine.ts';
@@ -28,22 +28,26 @@ class TwoServices implements RawMachine {
   readonly isSequential = true;
   readonly name = 'key-value';
   readonly #keyValue = keyValueMachine();
-  readonly #etcd = etcdMachine(SIM_ETCD_FORMAT_VERSION);
-  /** How many writes of the present entry the etcd service has made. */
+  readonly #other: RawMachine;
+  /** How many writes of the present entry the other service has made. */
   #foreign = 0;
+
+  constructor(other: RawMachine) {
+    this.#other = other;
+  }
 
   async apply(command: Uint8Array, context: RawContext): Promise<Uint8Array> {
     const before = context.written;
     if (before === 0) this.#foreign = 0;
     if (!isCustomMachineCommand(command))
       return this.#keyValue.apply(command, this.#numbered(context));
-    const result = await this.#etcd.apply(command, context);
+    const result = await this.#other.apply(command, context);
     this.#foreign += context.written - before;
     return result;
   }
 
   /**
-   * Returns a context whose count of writes excludes those of the etcd service. The key-value service derives revisions
+   * Returns a context whose count of writes excludes those of the other service. The key-value service derives revisions
    * from that count, and they must match the model in `LinearizabilityChecker`, which sees only key-value writes.
    */
   #numbered(context: RawContext): RawContext {
@@ -70,10 +74,15 @@ class TwoServices implements RawMachine {
     isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
 
   query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
-    return (isCustomMachineCommand(asked[0]) ? this.#etcd : this.#keyValue).query(...asked);
+    return (isCustomMachineCommand(asked[0]) ? this.#other : this.#keyValue).query(...asked);
   }
 }
 
 export function keyValueAndEtcdMachine(): RawMachine {
-  return new TwoServices();
+  return new TwoServices(etcdMachine(SIM_ETCD_FORMAT_VERSION));
+}
+
+/** The keys of `custom` must begin like those of the etcd service. */
+export function keyValueAndCustomMachine(custom: RawMachine): RawMachine {
+  return new TwoServices(custom);
 }

@@ -25,6 +25,7 @@ import { toTermsPlan } from './terms/plan.ts';
 import { runSchedules } from './terms/search.ts';
 import { drawProgressPlan } from './progress/plan.ts';
 import { runProgress } from './progress/run.ts';
+import { drawVersionsPlan, runVersions } from './versions/run.ts';
 
 /** The options of the command that some mode refuses. Without `protocol`, a mode runs only Tangaroa. */
 export const MODE_OPTIONS = [
@@ -124,6 +125,13 @@ export const SIM_MODES: Readonly<Record<SimMode['name'], SimModeDefinition>> = {
     nodesMin: 1,
     plan: ({ storm, fixed, generator }) => drawLockPlan(storm, fixed, generator('locks')),
     run: ({ play, seed }) => play((world) => runLockContenders(world, seed)),
+  },
+  versions: {
+    what: 'every seed switches between versions of a custom state machine, while programs are rolled back, and traitors lie about theirs',
+    options: ['traitors', 'attacks', 'storm', 'snapshots', 'without', 'shrink'],
+    nodesMin: 1,
+    plan: ({ storm, fixed, generator }) => drawVersionsPlan(storm, fixed, generator('versions')),
+    run: ({ play }) => play(runVersions),
   },
   terms: {
     what: 'every seed draws a pending operation, and searches the losses of messages in up to N terms (try 3)',

@@ -95,6 +95,15 @@ export interface SimPlan {
   readonly terms?: SimTermsPlan;
   /** Set in a covert seed. */
   readonly covert?: SimCovertPlan;
+  /** Set in a seed that switches between versions of a custom state machine (A11). */
+  readonly versions?: SimVersionsPlan;
+}
+
+export interface SimVersionsPlan {
+  /** Whether single honest nodes get a program that lacks versions, for a while. */
+  readonly rollsBack: boolean;
+  /** What traitors do: report versions that nobody has, report none, report both, or execute version 1 as each one. */
+  readonly lie: 'claims' | 'denies' | 'wavers' | 'runs other code' | null;
 }
 
 export interface SimCovertPlan {
@@ -175,7 +184,15 @@ export interface SimLoadPlan {
 export type SimMode =
   | {
       readonly name:
-        'storm' | 'calm' | 'load' | 'censorship' | 'catch-up' | 'progress' | 'covert' | 'locks';
+        | 'storm'
+        | 'calm'
+        | 'load'
+        | 'censorship'
+        | 'catch-up'
+        | 'progress'
+        | 'covert'
+        | 'locks'
+        | 'versions';
     }
   /** Searches the schedules of up to so many terms, or plays this one. */
   | { readonly name: 'terms'; readonly terms: number | Schedule };

@@ -94,7 +94,7 @@ export class SimAdministrator {
   #submitFinalChange(): void {
     if (!this.#isConcluding || this.#pending.length > 0) return;
     const next = this.#finalChange;
-    if (typeof next !== 'string') this.#submit(next);
+    if (typeof next !== 'string') this.submit(next);
   }
 
   #pause(): void {
@@ -103,8 +103,7 @@ export class SimAdministrator {
       if (this.#isConcluding) return;
       if (random.chance(1, 20)) this.#loseDisk();
       // Sometimes submit a second change for the same epoch. The one that is ordered first ends the epoch.
-      if (this.#pending.length === 0 || random.chance(1, 6))
-        this.#submit(randomConfigurationChange);
+      if (this.#pending.length === 0 || random.chance(1, 6)) this.submit(randomConfigurationChange);
       this.#pause();
     });
   }
@@ -115,7 +114,8 @@ export class SimAdministrator {
     if (some.length > 0) losesDisk?.(random.pick(some).id);
   }
 
-  #submit(choose: ConfigurationChanger): void {
+  /** Signs a change, and sends it until the epoch ends. */
+  submit(choose: ConfigurationChanger): void {
     const { random, trace } = this.#deps;
     const present = this.#configuration;
     const fields = choose(present, this.#deps);

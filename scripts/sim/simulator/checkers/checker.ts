@@ -35,6 +35,8 @@ export const CHECKER_DESCRIPTIONS = {
     'no write and no restart lowers the term, the certificate or the accepted position of a node, except a switch of chains (N2)',
   succession:
     'each epoch has one configuration, whichever node proves it, and no honest node signs in an epoch older than the one on its disk',
+  versions:
+    'with --versions: the version of its epoch executes each command and query, no node signs without that version, and no client signs a switch that the nodes lack',
   clocks: "the log's time is ahead of some honest clock by no more than the allowed drift",
   convictions:
     'no honest node convicts another honest node, or accuses it of violating the protocol',

@@ -9,9 +9,10 @@ import { nthValidSecretKey } from '../valid-keys.ts';
 
 /**
  * The kinds of clients. `program` uses the client library. `server` is the client of an etcd server. `guest` is an
- * honest client that a later change adds.
+ * honest client that a later change adds. `upgraded` is the operator or the application of a seed with versions.
  */
-export type SimClientKind = 'honest' | 'program' | 'server' | 'faulty' | 'guest' | 'administrator';
+export type SimClientKind =
+  'honest' | 'program' | 'server' | 'faulty' | 'guest' | 'administrator' | 'upgraded';
 
 export interface SimClientIdentity {
   readonly kind: SimClientKind;
@@ -30,6 +31,7 @@ const FIRST_KEYS: Readonly<Record<SimClientKind, number>> = {
   faulty: 1_000,
   guest: 2_000,
   administrator: 3_000,
+  upgraded: 4_000,
 };
 
 const GUESTS = 4;
@@ -54,7 +56,9 @@ export class SimClientKeys {
   readonly all: readonly SimClientIdentity[];
   readonly #byKey: ReadonlyMap<string, SimClientIdentity>;
 
-  constructor(plan: Pick<SimPlan, 'clients' | 'programs' | 'faultyClients' | 'changes' | 'etcd'>) {
+  constructor(
+    plan: Pick<SimPlan, 'clients' | 'programs' | 'faultyClients' | 'changes' | 'etcd' | 'versions'>,
+  ) {
     const { clients, programs, faultyClients, etcd } = plan;
     const some = (kind: SimClientKind, count: number, first = 0): readonly SimClientIdentity[] =>
       Array.from({ length: count }, (_, i) => keyHolder(kind, first + i));
@@ -67,6 +71,12 @@ export class SimClientKeys {
       ),
       ...(plan.changes === null ? [] : some('administrator', ADMINISTRATORS)),
       ...(plan.changes === null ? [] : some('guest', GUESTS)),
+      ...(plan.versions === undefined
+        ? []
+        : [
+            keyHolder('upgraded', 0, 'application'),
+            { ...keyHolder('upgraded', 1, 'operator'), role: 'signer' as const },
+          ]),
     ];
     this.#byKey = new Map(this.all.map((each) => [toHex(each.publicKey), each]));
   }

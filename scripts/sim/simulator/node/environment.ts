@@ -5,6 +5,7 @@ import type { RawMachine } from '../../../../src/machine/raw.ts';
 import type { SimNetwork, ProcessAddress } from '../network.ts';
 import type { SimContext, SimProtocol } from '../protocol.ts';
 import type { FrameTamperer } from '../tampering.ts';
+import type { SimPrograms } from '../versions/programs.ts';
 
 export interface SimPeer {
   readonly id: NodeId;
@@ -18,6 +19,8 @@ export interface SimPeer {
 
 export interface SimNodeEnvironment extends SimContext {
   makeMachine(): RawMachine;
+  /** A11: if set, each node runs its program in place of `makeMachine`. */
+  readonly programs: SimPrograms | null;
   readonly protocol: SimProtocol;
   readonly network: SimNetwork;
   readonly tamperer: FrameTamperer;

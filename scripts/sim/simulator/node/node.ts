@@ -6,6 +6,8 @@ import { memberOf } from '../../../../src/consensus/model/configuration.ts';
 import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../../../src/crypto/epochs.ts';
 import type { Position } from '../../../../src/consensus/model/position.ts';
+import { MissingVersionError } from '../../../../src/machine/versions.ts';
+import { causesOf } from '../../../../src/platform/error-code.ts';
 import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
 import type { NodeProgressFeed } from '../../../../src/server/progress.ts';
 import { ReplicaHostFailure } from '../../../../src/replica/failure.ts';
@@ -201,7 +203,23 @@ export class SimNode {
     });
     this.#process = process;
     this.trace('starts');
-    this.#work(() => process.boot());
+    this.#work(() =>
+      process.boot().catch((error: unknown) => {
+        if (!this.#endsForVersion(process, error)) throw error;
+      }),
+    );
+  }
+
+  /** A11: ends a process whose program lacks a version. The node stays down until it gets another program. */
+  #endsForVersion(process: SimProcess, error: unknown): boolean {
+    const { programs, random } = this.#world;
+    const missing = causesOf(error).find((cause) => cause instanceof MissingVersionError);
+    if (programs === null || missing === undefined) return false;
+    if (!process.isAlive) return true;
+    this.trace(`stops: ${missing.message}`);
+    programs.stops++;
+    this.crash(random);
+    return true;
   }
 
   #work(job: () => Promise<void>): void {
@@ -300,7 +318,7 @@ export class SimNode {
    * Otherwise it is a violation.
    */
   #died(process: SimProcess | null, error: unknown): void {
-    if (process?.isAlive !== true) return;
+    if (process?.isAlive !== true || this.#endsForVersion(process, error)) return;
     const text = error instanceof Error ? error.message : String(error);
     this.trace(`stops: ${text}`);
     process.end();

@@ -116,12 +116,13 @@ export class SimProcess {
     await state.open();
     await dropIncompleteState(state);
     const layout = new SnapshotRangeTracker();
-    const service = world.makeMachine();
+    const service = world.programs?.programOf(self) ?? world.makeMachine();
     const clock = simulatedProcessClock(this.#deps, this);
     const executor = await openExecutor({
       database: state,
       digest: context.digest,
       machine: plan.calm === undefined ? service : withReadTime(service, this.#deps, this.pause),
+      queryVersion: (): number | undefined => epochs.configuration.machineVersion,
       wallMs: () => {
         const { wallMs } = clock.now();
         checkers.requests.shown.queriedAt(self, wallMs);
@@ -154,7 +155,7 @@ export class SimProcess {
       checkers.notify('opened', self, plain.base, directory, loaded.epochs.configuration.epoch);
     const store = withLogStoreCheckers(plain, watch, checkers);
     this.#store = store;
-    const { epochs } = loaded;
+    const epochs: EpochHistory = loaded.epochs;
     const known = epochs.copy();
     this.#known = known;
     this.learn(this.#deps.proofs);
@@ -225,7 +226,8 @@ export class SimProcess {
       const onState: typeof deps.onState = (entry, isForBackup) =>
         deps.onState(entry, isForBackup || world.isBackupDue(entry.header.index));
       this.#running?.ended();
-      this.#running = protocol.run({ ...deps, ...own, recovered, onState });
+      const lies = world.programs?.liesOf(watch.id, deps);
+      this.#running = protocol.run({ ...deps, ...lies, ...own, recovered, onState });
       return this.#running.replica;
     };
   }
