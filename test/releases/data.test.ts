@@ -4,12 +4,16 @@
  * The released programs wrote the directories, in clusters of one node. Their keys are those of `testSecretKey`, and
  * are not stored. Each directory is in an archive from `tar -czf`, because a database is not text. From c985bc1 on,
  * the key-value nodes were killed after a backup and further writes, and hold a value that has expired since.
+ * The node of `0.17.0-switched` was killed after this: a write, a backup, a write, a switch to version 2, and a write.
+ * Its folder `later-backup` was made by a copy of that node, after the switch.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
+import type { Machine } from '../../src/machine/api.ts';
+import type { MachineVersions } from '../../src/machine/versions.ts';
 import { openClient } from '../../src/network/client-transport.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { readCluster } from '../../src/network/cluster-directory.ts';
@@ -35,7 +39,8 @@ async function left(release: string): Promise<RealCluster> {
   return cluster;
 }
 
-const start = (store: string) => startNode({ store }, { log: () => undefined });
+const start = (store: string, machine?: Machine | MachineVersions) =>
+  startNode({ store, machine }, { log: () => undefined });
 
 const LONG = { tags: 'long' };
 
@@ -199,3 +204,49 @@ test(
     ]);
   },
 );
+
+/** The state machine of `0.17.0-switched`. Each version stores and answers its own mark. */
+const marking = (mark: string): Machine => ({
+  name: 'marks',
+  apply: (key, { state }) => (state.put(key, mark), mark),
+  query: (key, state) => `${mark}:${Buffer.from(state.get(key) ?? []).toString()}`,
+});
+const MARKS = { 1: marking('a'), 2: marking('b') };
+
+async function readMarks(directory: string): Promise<readonly string[]> {
+  const client = openClient(await readCluster(directory, 'admin'));
+  try {
+    await client.propose('now');
+    const answers = await Promise.all(
+      ['first', 'before', 'after', 'now'].map((key) => client.read(key)),
+    );
+    return answers.map((answer) => answer.text());
+  } finally {
+    await client.close();
+  }
+}
+
+test('A11: the log of a switched cluster of 0.17.0 replays with both versions', async () => {
+  await using cluster = await left('0.17.0-switched');
+  const store = cluster.dataDirectory('node1');
+  await expect(start(store, MARKS[1])).rejects.toMatchObject({ code: 'machine-version-missing' });
+  rmSync(path.join(store, 'state'), { recursive: true });
+  await using _ = await start(store, MARKS);
+  expect(await readMarks(cluster.directory)).toEqual(['b:a', 'b:a', 'b:b', 'b:b']);
+});
+
+test('A11: its state and its backups keep their versions', LONG, async () => {
+  await using cluster = await left('0.17.0-switched');
+  expect(await cluster.run(['audit', 'c/node1', '--cluster=c'])).toMatchObject({ code: 0 });
+  for (const [backup, machine, marks] of [
+    ['backup', MARKS[1], ['a:a', 'a:', 'a:', 'a:a']],
+    ['later-backup', { 2: MARKS[2] }, ['b:a', 'b:a', 'b:b', 'b:b']],
+  ] as const) {
+    const restored = await cluster.run(['restore', `c/${backup}`, '--to', backup, '--cluster=c']);
+    expect(restored.code).toBe(0);
+    await using _ = await start(path.join(cluster.cwd, backup, 'node1'), machine);
+    expect(await readMarks(path.join(cluster.cwd, backup))).toEqual(marks);
+  }
+  await using _ = await start(cluster.dataDirectory('node1'), MARKS);
+  expect(await readMarks(cluster.directory)).toEqual(['b:a', 'b:a', 'b:b', 'b:b']);
+});

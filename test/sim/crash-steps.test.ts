@@ -1,5 +1,5 @@
 /**
- * D6, G3, G6, G7, G9, G10, K6: tests that a change or repair completes, if a node crashes at any of its writes and messages.
+ * A11, D6, G3, G6, G7, G9, G10, K6: tests that a change or repair completes, if a node crashes at any of its writes and messages.
  *
  * @module-tag long
  */
@@ -30,8 +30,10 @@ import {
   faultlessCluster,
   faultlessPlan,
   FREQUENT_SNAPSHOTS,
+  versionedCluster,
 } from './faultless-cluster.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
+import { switchTo, VersionOperator } from '../../scripts/sim/simulator/versions/operator.ts';
 import { sized, TEST_SEED } from '../support/size.ts';
 
 const JOINING = 'm1' as NodeId;
@@ -178,6 +180,25 @@ const conviction: Play = async (steps) => {
   return finish(world, isInTime);
 };
 
+/** A11: a crash loses what was not synced, so with all nodes it is a loss of power. */
+function switching(who: 'the leader' | 'all nodes'): Play {
+  return async (steps) => {
+    const [world] = await versionedCluster();
+    const leader = leaderOf(world);
+    let hasCrashed = false;
+    leader.interrupt(steps, () => {
+      hasCrashed = true;
+      for (const node of who === 'all nodes' ? world.nodes : [leader]) {
+        node.crash(world.random);
+        world.scheduler.after(DOWN_MS, () => node.start());
+      }
+    });
+    await completes(world, switchTo(2));
+    expect(world.history.configuration.machineVersion).toBe(2);
+    return finish(world, hasCrashed);
+  };
+}
+
 function isVoter({ history }: SimCluster, id: NodeId): boolean {
   return history.configuration.voters.includes(id);
 }
@@ -201,6 +222,8 @@ const KINDS: readonly (readonly [string, Play])[] = [
   ],
   ['the leader, while a dead voter is exchanged', exchange],
   ['the leader, while a convicted voter is exchanged', conviction],
+  ['the leader, while the version of the state machine is switched', switching('the leader')],
+  ['all nodes, while the version of the state machine is switched', switching('all nodes')],
 ];
 
 test.each(KINDS)('a crash of %s', async (_, play) => {
@@ -231,7 +254,10 @@ async function runUntil(world: SimCluster, isReached: () => boolean): Promise<vo
 }
 
 /** Stops the last voter when it has accepted more than it has prepared. The others may then begin a new term. */
-async function stopVoter(missesTerm: boolean): Promise<[SimCluster, SimNode]> {
+async function stopVoter(
+  missesTerm: boolean,
+  hasVersions: boolean,
+): Promise<[SimCluster, SimNode]> {
   const sizes = {
     ...FREQUENT_SNAPSHOTS.sizes,
     spacingBytesMin: 1e9,
@@ -244,8 +270,10 @@ async function stopVoter(missesTerm: boolean): Promise<[SimCluster, SimNode]> {
     sharesKeys: false,
     changes: reconfigurationPlanWith(),
     snapshots: { ...FREQUENT_SNAPSHOTS, sizes },
+    ...(hasVersions && { versions: { rollsBack: false, lie: null } }),
   };
   const world = createTermsCluster(plan, 1, NODE_RUNTIME);
+  if (hasVersions) void new VersionOperator(world);
   const { nodes, clients, network, context } = world;
   const node = nodes.at(-1)!;
   for (const each of nodes) each.start();
@@ -274,6 +302,8 @@ async function truncateOthers(world: SimCluster, node: SimNode): Promise<void> {
   await world.run(world.scheduler.nowMs + 100);
 }
 
+const SWITCH = 'a switch of versions';
+
 /** What the stopped voter must do when it returns, and a line that it then logs. */
 const TASKS: readonly (readonly [string, string, (world: SimCluster, node: SimNode) => unknown])[] =
   [
@@ -283,6 +313,7 @@ const TASKS: readonly (readonly [string, string, (world: SimCluster, node: SimNo
       'entered epoch 1',
       ({ clients }) => clients.administrator?.conclude(addRandomClient),
     ],
+    [SWITCH, 'entered epoch 1', ({ clients }) => clients.administrator?.conclude(switchTo(2))],
     [
       'the rotation of its key',
       'entered epoch 2',
@@ -301,7 +332,7 @@ for (const [task, line, prepare] of TASKS)
     `a voter restarts after each write of ${task}; it has missed a term: %s`,
     async (missesTerm) => {
       for (let writes = 0; ; writes++) {
-        const [world, node] = await stopVoter(missesTerm);
+        const [world, node] = await stopVoter(missesTerm, task === SWITCH);
         await prepare(world, node);
         await world.run(world.scheduler.nowMs + 50);
         let hasCrashed = false;

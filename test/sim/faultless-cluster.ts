@@ -2,12 +2,16 @@
 import { Random } from '../../src/base/random.ts';
 import type { TraitorPlan } from '../../scripts/adversary/random-plans.ts';
 import type { ReconfigurationPlan } from '../../scripts/sim/simulator/changes/change-plan.ts';
-import { withoutFaults } from '../../scripts/sim/simulator/faultless-plan.ts';
+import {
+  reconfigurationPlanWith,
+  withoutFaults,
+} from '../../scripts/sim/simulator/faultless-plan.ts';
 import type { SimNode } from '../../scripts/sim/simulator/node/node.ts';
 import { NO_PLAN_OVERRIDES, type SimPlan } from '../../scripts/sim/simulator/plan.ts';
 import { randomSimPlan } from '../../scripts/sim/simulator/random-plan.ts';
 import type { SimSnapshotPlan } from '../../scripts/sim/simulator/snapshot-plan.ts';
 import { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
+import { VersionOperator } from '../../scripts/sim/simulator/versions/operator.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 
 export {
@@ -34,6 +38,20 @@ export async function faultlessCluster(
   world.clients.resume();
   await world.run(1_500);
   return world;
+}
+
+/** A11: the same with a custom state machine in several versions, and a program that uses it. */
+export async function versionedCluster(
+  more: Partial<SimPlan> = {},
+): Promise<[SimCluster, VersionOperator]> {
+  const versions = { rollsBack: false, lie: null };
+  const plan = { ...faultlessPlan(), changes: reconfigurationPlanWith(), versions, ...more };
+  const world = new SimCluster(plan, new Random(1), NODE_RUNTIME);
+  const operator = new VersionOperator(world);
+  for (const node of world.nodes) node.start();
+  world.clients.resume();
+  await world.run(1_500);
+  return [world, operator];
 }
 
 export function leaderOf({ nodes }: SimCluster): SimNode {
