@@ -9,8 +9,9 @@ const cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-versions-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
 const env = { TANGAROA_MACHINE_VERSION: '3' };
 
-test('init takes the version from the variable', async () => {
-  await run(['init', 'c', '--nodes=1'], { cwd, env });
+test('init takes the version from the variable, and does not advise tangaroa start', async () => {
+  const { err } = await run(['init', 'c', '--nodes=1'], { cwd, env });
+  expect(err).toContain('start each node with your own program');
   const genesis = readFileSync(path.join(cwd, 'c/genesis.json'), 'utf8');
   expect(JSON.parse(genesis)).toMatchObject({ machineVersion: 3 });
 });

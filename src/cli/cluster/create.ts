@@ -104,6 +104,17 @@ export function findClientForExamplePut(
   return bound ?? null;
 }
 
+/** Only the user's own program has a custom state machine, so no command of ours can start these nodes. */
+export function ownProgramInstructions(
+  shown: string,
+  { voters }: GenesisDocument,
+): readonly string[] {
+  return [
+    'start each node with your own program, on its machine. These are the data directories:',
+    ...voters.map(({ id, address }) => `  ${shellQuote(path.join(shown, id))}    # ${address}`),
+  ];
+}
+
 /** The commands that start the new nodes and write a first value, ready to paste. */
 export function clusterStartInstructions(
   directory: string,
