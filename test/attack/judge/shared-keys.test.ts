@@ -28,10 +28,9 @@ async function play(error?: { code: TangaroaErrorCode; outcome: 'unknown' | 'not
     await sleep(1);
     const fails = command.type === 'increment' && ++increments === 1 ? error : undefined;
     if (increments === 4) load.end();
-    const failure = fails && errorOf(fails);
-    if (fails?.outcome === 'not-applied') throw failure;
+    if (fails?.outcome === 'not-applied') throw errorOf(fails);
     const result = model.execute(command, { index: ++index, order: 0, nowMs: 0 });
-    if (fails) throw failure;
+    if (fails) throw errorOf(fails);
     return resultToAnswer(command.type, result, {
       index: BigInt(index),
       verified: false,
