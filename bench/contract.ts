@@ -132,6 +132,10 @@ export interface LoadDriver {
   clients: readonly DriverClient[];
   /** Clients that are set up as a server would: operations give up after this time, and their queue is bounded. */
   openLoopClients?: (count: number, timeoutMs: number) => Promise<readonly DriverClient[]>;
+  /** Whether each node serves these clients on its main thread. etcd, CometBFT and our etcd API use others. */
+  isServedByMainThreads?: boolean;
+  /** A client for each node, if the other clients stay with one node while it hangs. */
+  nodeClients?: readonly DriverClient[];
   /** The names of all nodes, if the benchmark may not have started them. */
   nodes?: readonly string[];
   /** Returns the counters of each node that answers in time. */

@@ -4,6 +4,7 @@ import { SYSTEM_NAMES } from './cluster/subjects.ts';
 import { KEY_DISTRIBUTIONS } from './contract.ts';
 import { WARM_UP_LIMIT_FACTOR } from './load/warm-up.ts';
 import { REPORTS, reportsAccepting } from './reports/index.ts';
+import { PART_NAMES } from './reports/publish.ts';
 import { TERMINAL_WIDTH, wrapText } from '../scripts/lib/text/table.ts';
 
 /** For each flag: its value, and what it does. The help adds the reports that accept it, unless most of them do. */
@@ -19,6 +20,10 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
         'the directory of a running cluster, once for each subject. The benchmark writes only below tangaroa-bench/, and deletes its keys afterwards',
       ],
       before: ['DIR', 'a built clone of Tangaroa, which the subject before runs'],
+      part: [
+        'NAME',
+        `measures and publishes only one of ${PART_NAMES.join(', ')}. Without it, the files of the later parts have the part's name before their extension`,
+      ],
       'in-flight': ['LIST', 'operations in flight, closed loop'],
       rates: ['LIST', 'operations due each second, open loop; each has 3 s to succeed'],
       clients: [
@@ -40,7 +45,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       reads: ['PERCENT', 'replaces this share of the puts with linearizable gets'],
       data: ['FILE', 'adds a row that imports this file, which has the format of tangaroa export'],
       delay: ['TIME', 'delay of each link in each direction (default 40ms)'],
-      kills: ['N', 'how often to kill the leader (default 30)'],
+      kills: ['N', 'how often to kill the leader, and to let it hang (default 30)'],
       puts: ['N', 'puts while a node is down (default 1000000)'],
     },
     'The run': {
@@ -58,7 +63,10 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
         'N',
         `each new cluster, and then each row, warms up until the cost of an operation has settled, for N to ${WARM_UP_LIMIT_FACTOR} N seconds (default 1; with --quick 2)`,
       ],
-      minutes: ['N', 'begins no further measurement after N minutes (default 60; for publish 180)'],
+      minutes: [
+        'N',
+        'begins no further measurement after N minutes (default 60; scale and failover 90; each part of publish 180)',
+      ],
       directory: ['DIR', 'a directory on the disk to measure (default: the temporary directory)'],
     },
     Output: {
@@ -70,7 +78,7 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
       ],
       csv: [
         'FILE',
-        'writes a line for each row and round, or for each kill. Other trials are only in the JSON',
+        'writes a line for each row and round, or for each kill and its hang. Other trials are only in the JSON',
       ],
       html: ['FILE', 'writes a self-contained page with plots'],
       chart: ['FILE', 'writes the cost of each mechanism as an SVG file'],

@@ -1,5 +1,6 @@
 /** The subjects that can be measured, by name: `tangaroa:4`, `raft:3`, `etcd:3`. */
 import { pluralize } from '../../src/cli/output/text.ts';
+import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
 import type { BenchSubject, SubjectInfo } from '../contract.ts';
 import { commitOf } from '../../scripts/lib/host/info.ts';
 import { cometbftVersion, startCometbft } from './cometbft.ts';
@@ -15,6 +16,8 @@ interface System {
   starter: (before: string | null) => BenchSubject['start'];
   client: ClientKind;
   isEncrypted?: true;
+  /** Whether the system tolerates only crashes, and so needs 2f+1 nodes instead of 3f+1. */
+  isCrashOnly?: true;
   /** For a program other than this build; returns null if it is not installed. */
   version?: (before: string | null) => string | null;
 }
@@ -60,14 +63,22 @@ const SYSTEMS: Readonly<Record<string, System>> = {
     label: 'plain Raft',
     starter: () => tangaroaStarter({ protocol: 'raft' }),
     client: 'library',
+    isCrashOnly: true,
   },
   'raft-tls': {
     label: 'plain Raft over TLS',
     starter: () => tangaroaStarter({ protocol: 'raft', links: 'tls' }),
     client: 'library',
     isEncrypted: true,
+    isCrashOnly: true,
   },
-  etcd: { label: 'etcd', starter: () => startEtcd, client: 'grpc', version: etcdVersion },
+  etcd: {
+    label: 'etcd',
+    starter: () => startEtcd,
+    client: 'grpc',
+    version: etcdVersion,
+    isCrashOnly: true,
+  },
   cometbft: {
     label: 'CometBFT',
     starter: () => startCometbft,
@@ -86,6 +97,13 @@ export const systemOf = ({ id }: Pick<SubjectInfo, 'id'>): string => id.split(':
 /** The subjects that reports define for themselves all use the client library. */
 export const clientKindOf = (subject: SubjectInfo): ClientKind =>
   SYSTEMS[systemOf(subject)]?.client ?? 'library';
+
+export const systemLabelOf = (system: string): string => SYSTEMS[system]?.label ?? system;
+
+export function toleratedFaults(subject: SubjectInfo): number {
+  const isCrashOnly = SYSTEMS[systemOf(subject)]?.isCrashOnly === true;
+  return isCrashOnly ? Math.floor((subject.nodes - 1) / 2) : faultsTolerated(subject.nodes);
+}
 
 export function subjectInfo(subject: BenchSubject): SubjectInfo {
   const { start: _, clusterId: __, isEncrypted = false, ...info } = subject;

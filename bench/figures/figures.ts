@@ -79,6 +79,9 @@ const PERCENTILES = [
 export const latencySamples = ({ latency, operations }: RoundMeasurement): number =>
   latency?.samples ?? operations;
 
+export const BUSIEST_THREAD_CAVEAT =
+  'CPU time of the busiest main thread of any node, per operation. On separate machines, that thread limits the throughput. This is a bound from one machine, and no measured throughput.';
+
 export const FIGURE_KINDS: readonly FigureKind[] = [
   {
     key: 'perSecond',
@@ -111,6 +114,12 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
     title: 'nodes µs/op',
     meaning: 'CPU time of all nodes together, per operation',
     of: eachOperation(nodesCpu),
+  },
+  {
+    key: 'threadUs',
+    title: 'thread µs/op',
+    meaning: BUSIEST_THREAD_CAVEAT,
+    of: eachOperation(worst(({ mainThreadUs }) => mainThreadUs ?? null)),
   },
   {
     key: 'loadCpuUs',
@@ -157,8 +166,8 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
   },
   {
     key: 'verified',
-    title: 'verified/op',
-    meaning: 'messages that all nodes checked and accepted, signed or not, per operation',
+    title: 'received/op',
+    meaning: 'valid messages that all nodes received and processed, signed or not, per operation',
     of: eachOperation(counter('verified')),
   },
   ...[
@@ -207,7 +216,7 @@ export const FIGURE_KINDS: readonly FigureKind[] = [
   },
   ...[
     { name: 'framesOut', title: 'frames/s', what: 'frames sent' },
-    { name: 'verified', title: 'verified/s', what: 'messages checked and accepted, signed or not' },
+    { name: 'verified', title: 'received/s', what: 'valid messages received and processed' },
     { name: 'syncs', title: 'syncs/s', what: 'synced writes' },
   ].map(({ name, title, what }) => ({
     key: `${name}PerSecond`,

@@ -8,6 +8,8 @@ import { makeOperationSource } from './sources.ts';
 import { MeasurementWindow } from './window.ts';
 
 export interface KillLeaderTask {
+  /** A stopped leader hangs: its connections stay open. It continues when the outage has ended. */
+  signal: 'SIGKILL' | 'SIGSTOP';
   processes: readonly ClusterProcess[];
   inFlight: number;
   valueBytes: number;
@@ -24,18 +26,18 @@ const POLL_MS = 50;
 /** A node may be starting, and then does not answer. */
 export const STATUS_TIMEOUT_MS = 250;
 /**
- * After a kill, a further put starts at this interval. etcd loses the puts that it forwards to a dead leader, and fails
+ * After a kill, a further put starts at this interval, at each node in turn. etcd loses the puts that it forwards to a dead leader, and fails
  * them only after seven seconds. That time is not part of its outage.
  */
 const PROBE_MS = 20;
 
 /**
- * Waits until no node is in backoff, and kills the leader `afterMs` into a closed loop of writes. Then waits for the
+ * Waits until no node is in backoff, and kills or stops the leader `afterMs` into a closed loop of writes. Then waits for the
  * acknowledgement of the first write that was sent after the kill, because an earlier one proves nothing.
  */
 export async function killLeader(
   driver: LoadDriver,
-  { processes, afterMs, ...load }: KillLeaderTask,
+  { processes, afterMs, signal, ...load }: KillLeaderTask,
 ): Promise<{ node: string; outageMs: number }> {
   await waitForBackoffReset(driver);
   let killedMs = Infinity;
@@ -45,18 +47,22 @@ export async function killLeader(
     if (sentMs >= killedMs) acknowledged(performance.now() - killedMs);
   });
   let probes: NodeJS.Timeout | undefined;
+  let stoppedPid: number | null = null;
   try {
     const { name, pid } = await findLeader(driver, processes);
     await sleep(afterMs);
     killedMs = performance.now();
-    process.kill(pid, 'SIGKILL');
-    probes = setInterval(() => void writes.once(0), PROBE_MS);
+    process.kill(pid, signal);
+    if (signal === 'SIGSTOP') stoppedPid = pid;
+    let count = 0;
+    probes = setInterval(() => void writes.once(count++, driver.nodeClients), PROBE_MS);
     const outageMs = await Promise.race([firstAfter, sleep(OUTAGE_MS, null, { ref: false })]);
     if (outageMs === null) throw new Error(`no write for ${OUTAGE_MS / 1000} s`);
     return { node: name, outageMs };
   } finally {
     clearInterval(probes);
     writes.stop();
+    if (stoppedPid !== null) process.kill(stoppedPid, 'SIGCONT');
   }
 }
 
@@ -68,8 +74,8 @@ export function startContinuousPuts(
 ) {
   const source = makeOperationSource(closedLoopWorkload('put', 1, valueBytes));
   const state = { isOver: false };
-  const once = async (at: number) => {
-    const [call, client] = [source.next(), clients[at % clients.length]];
+  const once = async (at: number, among = clients) => {
+    const [call, client] = [source.next(), among[at % among.length]];
     if (call === null || client === undefined) throw new Error('no client, or no put');
     const sentMs = performance.now();
     await call(client).then(

@@ -8,6 +8,8 @@ export interface ProcessUse {
   /** Whether the process was the leader at the end. */
   leads: boolean;
   cpuUs: number | null;
+  /** The part of `cpuUs` on a node's main thread. Null for nodes that spread their work; earlier releases lack it. */
+  mainThreadUs?: number | null;
   writtenBytes: number | null;
   diskBytes: number | null;
   rssBytes: number | null;
@@ -61,6 +63,7 @@ function mergeProcess(last: ProcessUse, windows: readonly WindowMeasurement[]): 
   return {
     ...last,
     cpuUs: totalIfKnown(uses.map((use) => use?.cpuUs)),
+    mainThreadUs: totalIfKnown(uses.map((use) => use?.mainThreadUs)),
     writtenBytes: totalIfKnown(uses.map((use) => use?.writtenBytes)),
     diskBytes: totalIfKnown(uses.map((use) => use?.diskBytes)),
     peakBytes: highestIfKnown(uses.map((use) => use?.peakBytes)),

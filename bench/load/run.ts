@@ -82,7 +82,7 @@ export async function measureWorkload(
 ): Promise<WindowMeasurement> {
   const { workload, processes, idle } = task;
   const clients = await clientsFor(driver, workload);
-  const window = new MeasurementWindow(processes, idle);
+  const window = new MeasurementWindow(processes, idle, driver.isServedByMainThreads);
   const before = await driver.counts();
   const clientsBefore = driver.clientCounts?.();
   const [open = null] =

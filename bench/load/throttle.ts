@@ -11,7 +11,10 @@ export interface ThrottleResult {
   afterPerSecond: number;
 }
 
-type ThrottleTask = Omit<KillLeaderTask, 'afterMs'> & { warmUpMs: number; windowMs: number };
+type ThrottleTask = Omit<KillLeaderTask, 'afterMs' | 'signal'> & {
+  warmUpMs: number;
+  windowMs: number;
+};
 
 /** The leader is stopped for less than any election timeout, and runs for a tenth of the time. */
 export const THROTTLE_STOPPED_MS = 270;

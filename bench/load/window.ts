@@ -5,6 +5,7 @@ import type { ClusterProcess, NodeCounters } from '../contract.ts';
 import {
   resetPeakMemory,
   sampleMachineCpu,
+  sampleMainThreadCpuUs,
   sampleProcess,
   type ProcessSample,
 } from '../../scripts/lib/host/proc.ts';
@@ -31,7 +32,7 @@ interface WindowBoundary {
   samples: Map<string, Sample>;
 }
 
-type Sample = Partial<ProcessSample> | null;
+type Sample = Partial<ProcessSample & { mainThreadUs: number | undefined }> | null;
 
 /** Node reports the CPU time of its own process on every system, not only on Linux. */
 function sampleLoad(): Sample {
@@ -49,6 +50,7 @@ const COST_SAMPLE_MS = 25;
 export class MeasurementWindow {
   #processes: readonly ClusterProcess[];
   #idle: readonly number[];
+  #samplesMainThreads: boolean;
   #from: WindowBoundary | null = null;
   #to: WindowBoundary | null = null;
   #latencies: number[] = [];
@@ -59,9 +61,14 @@ export class MeasurementWindow {
   #onAcknowledged: (() => void) | null = null;
 
   /** `idle` are the processes of other subjects that keep running. They do not count as other programs. */
-  constructor(processes: readonly ClusterProcess[] = [], idle: readonly number[] = []) {
+  constructor(
+    processes: readonly ClusterProcess[] = [],
+    idle: readonly number[] = [],
+    samplesMainThreads = false,
+  ) {
     this.#processes = processes;
     this.#idle = idle;
+    this.#samplesMainThreads = samplesMainThreads;
   }
 
   get isOpen(): boolean {
@@ -135,11 +142,16 @@ export class MeasurementWindow {
 
   #mark(): WindowBoundary {
     const samples = new Map<string, Sample>(
-      this.#processes.map(({ name, pid }) => [name, sampleProcess(pid)]),
+      this.#processes.map(({ name, pid }) => [name, this.#sampleNode(pid)]),
     );
     samples.set(LOAD, sampleLoad());
     const idleCpuUs = totalCpuUs(this.#idle);
     return { samples, idleCpuUs, machine: sampleMachineCpu(), atMs: performance.now() };
+  }
+
+  #sampleNode(pid: number): Sample {
+    const mainThreadUs = this.#samplesMainThreads ? sampleMainThreadCpuUs(pid) : null;
+    return { ...sampleProcess(pid), mainThreadUs: mainThreadUs ?? undefined };
   }
 
   /** Throws if no operation was acknowledged, unless that is a result: at rest, or under overload. */
@@ -186,12 +198,13 @@ export class MeasurementWindow {
 }
 
 function usageBetween(from: Sample | undefined, to: Sample | undefined) {
-  const between = (key: 'cpuUs' | 'writtenBytes' | 'diskBytes') => {
+  const between = (key: 'cpuUs' | 'mainThreadUs' | 'writtenBytes' | 'diskBytes') => {
     const [first, last] = [from?.[key], to?.[key]];
     return first === undefined || last === undefined ? null : last - first;
   };
   return {
     cpuUs: between('cpuUs'),
+    mainThreadUs: between('mainThreadUs'),
     writtenBytes: between('writtenBytes'),
     diskBytes: between('diskBytes'),
     rssBytes: to?.rssBytes ?? null,

@@ -1,14 +1,16 @@
 /** The generated parts of README.md and docs/measurements.md, in Markdown. */
 import type { Workload } from '../contract.ts';
+import { ablationChart } from '../reports/ablation.ts';
+import { outageTable } from '../reports/failover.ts';
 import { medianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { figureMatrix } from '../reports/peers.ts';
 import { closedLoopInFlight, distinctWorkloads, findRow } from '../reports/plots.ts';
 import {
   ablationRows,
-  comparedRows,
   ENCRYPTED_PAIR,
   ETCD_PAIR,
   LINK_PAIRS,
+  partNamed,
   PLAIN_PAIR,
   PRODUCT,
   PUBLISHED_PAIRS,
@@ -20,28 +22,11 @@ import {
   type BenchResult,
   type MeasuredRow,
 } from '../run/result.ts';
-import { formatFigure, formatRatio } from '../../scripts/lib/text/format.ts';
-import { makeTable, type TextTable } from '../../scripts/lib/text/table.ts';
+import { formatFigure } from '../../scripts/lib/text/format.ts';
+import { makeTable } from '../../scripts/lib/text/table.ts';
 import { canBatch, hasReads, loadName, mixName, readPercentOf } from '../workloads.ts';
-
-function markdownTable({ columns, rows }: TextTable): string {
-  const lines = [
-    columns.map(({ title }) => title),
-    columns.map(({ left }) => (left === true ? '---' : '--:')),
-    ...rows,
-  ];
-  return lines.map((cells) => `| ${cells.join(' | ')} |`).join('\n');
-}
-
-function ratioAt(
-  rows: readonly MeasuredRow[],
-  { id }: Workload,
-  pair: SubjectPair,
-  key: string,
-): string {
-  const match = subjectMatches(rows, pair).find(([base]) => base.workload.id === id);
-  return formatRatio(match === undefined ? null : rowRatio(match, key));
-}
+import { markdownTable, ratioAt } from './markdown.ts';
+import { scaleBlock, scaleChart } from './scale.ts';
 
 /** A table of ratios with a line for each load. Each column compares one figure of two subjects. */
 function ratioMatrix(
@@ -60,10 +45,12 @@ function ratioMatrix(
 }
 
 function conditions(result: BenchResult): string {
-  const { rows, pace, machine } = result;
+  const { rows, pace, machine, release } = result;
   const { cpu, cores, memoryGib, node, date, commit } = machine;
   const programs = [`Node ${node}`, ...programVersions(result)].join(', ');
-  return `Measured on ${date.slice(0, 10)} at commit ${commit}, on an otherwise idle machine: ${cpu}, ${cores} cores, ${memoryGib} GiB, ${programs}. Figures are ${describeRounds(rows, pace)}.`;
+  const rounds = rows.length === 0 ? `from ${pace.rounds} rounds` : describeRounds(rows, pace);
+  const measured = release === undefined ? `Commit ${commit}` : `Release ${release} (${commit})`;
+  return `_${measured}, ${date.slice(0, 10)}, ${rounds}. Idle machine: ${cpu}, ${cores} cores, ${memoryGib} GiB, ${programs}._`;
 }
 
 /** The counts of a single put in each step of the ablation. Whole numbers would turn heartbeats into false steps. */
@@ -100,7 +87,7 @@ function linksTable(rows: readonly MeasuredRow[]): string {
       [`${name}, encrypted ÷ plain`, ...LINK_PAIRS.map(ratio), ''],
     ];
   });
-  const titles = ['plain Raft, 3 nodes', 'Tangaroa, 4 nodes', 'Tangaroa ÷ plain Raft'];
+  const titles = ['plain Raft, 3 nodes', 'Tangaroa, 4 nodes', '× plain Raft'];
   return markdownTable({
     columns: [
       { title: loadName(puts[0].workload), left: true },
@@ -163,29 +150,64 @@ function describeShare(share: number): string {
   return near?.[0] ?? `${Math.round(100 * share)} %`;
 }
 
-/** The blocks of each page, by their names. */
-export function publishedBlocks(result: BenchResult): Record<string, Record<string, string>> {
-  const rows = comparedRows(result.rows);
+export const MEASUREMENTS_PAGE = 'docs/measurements.md';
+
+/** What a part contributes: blocks of the pages by their names, and whole files by their paths. */
+interface PartContent {
+  readonly blocks: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  readonly files?: Readonly<Record<string, string>>;
+}
+
+function comparisonContent(result: BenchResult): PartContent {
+  const { rows, machine, release } = result;
   const titles = ['× plain Raft', '× etcd', '× CometBFT'];
+  const hasThread = rows.some(({ figures }) => 'threadUs' in figures);
+  const throughput = ratioMatrix(
+    rows,
+    PUBLISHED_PAIRS.map((pair, at) => [titles[at] ?? '', pair, 'perSecond']),
+  );
+  const cost = ratioMatrix(rows, [
+    ['× synced writes', PLAIN_PAIR, 'syncs'],
+    ['× CPU time', PLAIN_PAIR, 'cpuUs'],
+    ...(hasThread ? [['× busiest thread', PLAIN_PAIR, 'threadUs'] as const] : []),
+    ['× median latency', PLAIN_PAIR, 'p50Ms'],
+  ]);
+  const measured = `${release === undefined ? 'An earlier release' : `Release ${release}`} gave [these figures](${MEASUREMENTS_PAGE}).`;
   return {
-    'README.md': {
-      headline: headline(rows, result.machine.cores),
-    },
-    'docs/measurements.md': {
-      conditions: conditions(result),
-      throughput: ratioMatrix(
-        rows,
-        PUBLISHED_PAIRS.map((pair, at) => [titles[at] ?? '', pair, 'perSecond']),
-      ),
-      rates: markdownTable(figureMatrix(rows, 'perSecond')),
-      latencies: markdownTable(figureMatrix(rows, 'p50Ms')),
-      cost: ratioMatrix(rows, [
-        ['× CPU time', PLAIN_PAIR, 'cpuUs'],
-        ['× synced writes', PLAIN_PAIR, 'syncs'],
-        ['× median latency', PLAIN_PAIR, 'p50Ms'],
-      ]),
-      encrypted: linksTable(result.rows),
-      counts: countsTable(ablationRows(result.rows)),
+    blocks: {
+      'README.md': { headline: `${measured}\n${headline(rows, machine.cores)}` },
+      [MEASUREMENTS_PAGE]: {
+        comparison: `${throughput}\n\n${conditions(result)}`,
+        rates: markdownTable(figureMatrix(rows, 'perSecond')),
+        latencies: markdownTable(figureMatrix(rows, 'p50Ms')),
+        cost,
+      },
     },
   };
+}
+
+/** Each part has a block of its name, which ends with the conditions of its run. */
+export function publishedContent(result: BenchResult): PartContent {
+  const { rows, outages } = result;
+  const part = partNamed(result.part);
+  const block = (text: string) => ({
+    [MEASUREMENTS_PAGE]: { [part]: `${text}\n\n${conditions(result)}` },
+  });
+  switch (part) {
+    case 'comparison':
+      return comparisonContent(result);
+    case 'encrypted':
+      return { blocks: block(linksTable(rows)) };
+    case 'ablation': {
+      const steps = ablationRows(rows);
+      return {
+        blocks: block(countsTable(steps)),
+        files: { 'docs/ablation.svg': ablationChart(steps) },
+      };
+    }
+    case 'scale':
+      return { blocks: block(scaleBlock(rows)), files: { 'docs/scale.svg': scaleChart(rows) } };
+    case 'failover':
+      return { blocks: block(markdownTable(outageTable(outages))) };
+  }
 }

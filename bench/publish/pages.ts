@@ -3,46 +3,66 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { REPOSITORY_URL } from '../paths.ts';
-import { ablationChart } from '../reports/ablation.ts';
-import { ablationRows, PUBLISHED_ROUNDS_MIN } from '../reports/publish.ts';
+import { median } from '../../scripts/lib/figures/statistics.ts';
+import type { RoundMeasurement } from '../load/measurement.ts';
 import {
-  OTHERS_CORES_MAX,
-  readBenchResult,
-  rowName,
-  type BenchResult,
-  type MeasuredRow,
-} from '../run/result.ts';
-import { publishedBlocks } from './blocks.ts';
+  partNamed,
+  PUBLISHED_ROUNDS_MIN,
+  splitIntoParts,
+  type PartName,
+} from '../reports/publish.ts';
+import { OTHERS_CORES_MAX, readBenchResult, rowName, type BenchResult } from '../run/result.ts';
+import { publishedContent } from './blocks.ts';
 
-export const PUBLISHED_RESULT_FILE = 'bench/published.json';
+export const publishedResultFile = (part: PartName): string => `bench/published/${part}.json`;
 /** A result that may not be published goes here, so that the run is not lost. */
-const REJECTED_RESULT_FILE = 'dist/unpublished.json';
+export const rejectedResultFile = (part: PartName): string => `dist/unpublished-${part}.json`;
 
 const pathOf = (file: string): string => fileURLToPath(new URL(file, REPOSITORY_URL));
 
+/** What decides whether a row, or the failovers of a subject, may be published. */
+interface MeasuredItem {
+  readonly name: string;
+  readonly rounds: number;
+  readonly samples: readonly Partial<
+    Pick<RoundMeasurement, 'failed' | 'isWarm' | 'othersCores' | 'stealCores'>
+  >[];
+}
+
 /** Returns null if the figures of the result can be quoted. */
-export function whyUnpublishable({ rows, failures, incomplete }: BenchResult): string | null {
+export function whyUnpublishable({
+  rows,
+  outages,
+  failures,
+  incomplete,
+}: BenchResult): string | null {
+  const items: readonly MeasuredItem[] = [
+    ...rows.map((row) => ({ name: rowName(row), rounds: row.rounds.length, samples: row.rounds })),
+    ...outages.map(({ subject, kills, hangs = [] }) => ({
+      name: subject.label,
+      rounds: new Set(hangs.map(({ round }) => round)).size,
+      samples: [...kills, ...hangs],
+    })),
+  ];
   if (failures.length > 0) return 'a measurement failed';
-  if ((incomplete ?? null) !== null || rows.length === 0) return 'the run is incomplete';
-  const problems: readonly (readonly [string, (row: MeasuredRow) => boolean])[] = [
+  if ((incomplete ?? null) !== null || items.length === 0) return 'the run is incomplete';
+  const exceeds =
+    (key: 'othersCores' | 'stealCores') =>
+    ({ samples }: MeasuredItem) =>
+      median(samples.map((sample) => sample[key] ?? 0)) > OTHERS_CORES_MAX;
+  const problems: readonly (readonly [string, (item: MeasuredItem) => boolean])[] = [
     [
       `fewer than ${PUBLISHED_ROUNDS_MIN} rounds were measured`,
-      ({ rounds }) => rounds.length < PUBLISHED_ROUNDS_MIN,
+      ({ rounds }) => rounds < PUBLISHED_ROUNDS_MIN,
     ],
-    ['operations failed', ({ rounds }) => rounds.some(({ failed }) => failed > 0)],
-    ['the warm-up was too short', ({ rounds }) => rounds.some(({ isWarm }) => isWarm === false)],
-    [
-      'other programs used the CPU',
-      ({ figures }) => (figures['othersCores']?.median ?? 0) > OTHERS_CORES_MAX,
-    ],
-    [
-      'the hypervisor withheld CPU time',
-      ({ figures }) => (figures['stealCores']?.median ?? 0) > OTHERS_CORES_MAX,
-    ],
+    ['operations failed', ({ samples }) => samples.some(({ failed = 0 }) => failed > 0)],
+    ['the warm-up was too short', ({ samples }) => samples.some(({ isWarm }) => isWarm === false)],
+    ['other programs used the CPU', exceeds('othersCores')],
+    ['the hypervisor withheld CPU time', exceeds('stealCores')],
   ];
   for (const [problem, isIn] of problems) {
-    const row = rows.find(isIn);
-    if (row !== undefined) return `${problem} (${rowName(row)})`;
+    const item = items.find(isIn);
+    if (item !== undefined) return `${problem} (${item.name})`;
   }
   return null;
 }
@@ -56,13 +76,12 @@ function replaceBlock(page: string, file: string, [name, text]: readonly [string
   return `${page.slice(0, from)}${begin}\n\n${text}\n\n${page.slice(to)}`;
 }
 
-/** The content that the chart and each page must have for a result, by their paths in the repository. */
+/** The content that the chart and each page must have for the result of a part, by their paths in the repository. */
 export async function publishedFiles(result: BenchResult): Promise<Record<string, string>> {
   const { format, resolveConfig } = await import('prettier');
-  const files: Record<string, string> = {
-    'docs/ablation.svg': ablationChart(ablationRows(result.rows)),
-  };
-  for (const [file, blocks] of Object.entries(publishedBlocks(result))) {
+  const content = publishedContent(result);
+  const files: Record<string, string> = { ...content.files };
+  for (const [file, blocks] of Object.entries(content.blocks)) {
     const filepath = pathOf(file);
     let page = readFileSync(filepath, 'utf8');
     for (const block of Object.entries(blocks)) page = replaceBlock(page, file, block);
@@ -78,19 +97,20 @@ function compactJson(result: BenchResult): string {
   return `${JSON.stringify(result, round)}\n`;
 }
 
-/** Throws, and changes no page, if the result may not be published. */
-export async function publishResult(result: BenchResult): Promise<void> {
-  const problem = whyUnpublishable(result);
-  writeFileSync(
-    pathOf(problem === null ? PUBLISHED_RESULT_FILE : REJECTED_RESULT_FILE),
-    compactJson(result),
-  );
-  if (problem !== null)
-    throw new Error(
-      `nothing was published, because ${problem}; the result is in ${REJECTED_RESULT_FILE}`,
-    );
-  // The pages follow from the file, so that a test can derive them again.
-  const files = await publishedFiles(readBenchResult(pathOf(PUBLISHED_RESULT_FILE)));
-  for (const [file, content] of Object.entries(files)) writeFileSync(pathOf(file), content);
-  process.stderr.write(`wrote ${[PUBLISHED_RESULT_FILE, ...Object.keys(files)].join(', ')}\n`);
+/** Throws, and changes no page, if the result may not be published. The figures of other parts stay. */
+export async function publishResult(whole: BenchResult): Promise<void> {
+  const problem = whyUnpublishable(whole);
+  if (problem !== null) {
+    const rejected = rejectedResultFile(partNamed(whole.part));
+    writeFileSync(pathOf(rejected), compactJson(whole));
+    throw new Error(`nothing was published, because ${problem}; the result is in ${rejected}`);
+  }
+  for (const result of splitIntoParts(whole)) {
+    const stored = publishedResultFile(partNamed(result.part));
+    writeFileSync(pathOf(stored), compactJson(result));
+    // The pages follow from the file, so that a test can derive them again.
+    const files = await publishedFiles(readBenchResult(pathOf(stored)));
+    for (const [file, content] of Object.entries(files)) writeFileSync(pathOf(file), content);
+    process.stderr.write(`wrote ${[stored, ...Object.keys(files)].join(', ')}\n`);
+  }
 }

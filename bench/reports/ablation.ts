@@ -42,7 +42,7 @@ function priceTable(rows: readonly MeasuredRow[], workload: Workload): TextTable
         .map(figureColumn)
         .map((column) => ({ ...column, of: ({ row }: { row: MeasuredRow }) => column.of(row) })),
       {
-        title: 'CPU to the row above',
+        title: '× CPU of the row above',
         left: true,
         of: ({ before, ratio }) => (before === undefined ? '' : formatRatio(ratio)),
       },

@@ -58,7 +58,7 @@ export function earlierRunSection(earlier: BenchResult, result: BenchResult): Re
         { title: 'figure', left: true },
         { title: 'before' },
         { title: 'now' },
-        { title: 'ratio' },
+        { title: '× before' },
         { title: '', left: true },
       ],
       rows: result.rows.flatMap((row) => {

@@ -1,5 +1,6 @@
-/** Measures how long writes stop when the leader is killed, and how many remain when it is throttled. */
+/** Measures how long writes stop when the leader is killed or hangs, and how many remain when it is throttled. */
 import { pluralize } from '../../src/cli/output/text.ts';
+import type { BenchOptions } from '../arguments.ts';
 import { refuseSystems } from '../cluster/subjects.ts';
 import { pairedRatio } from '../../scripts/lib/figures/ratio.ts';
 import { hasEnoughSamples, median, percentile } from '../../scripts/lib/figures/statistics.ts';
@@ -27,6 +28,7 @@ import {
   SUBJECT_FLAGS,
   TIMING_FLAGS,
   type BenchReport,
+  type MeasurementPlan,
 } from './plan.ts';
 import { describeClients } from './ratios.ts';
 import type { ReportSection } from './sections.ts';
@@ -35,37 +37,56 @@ const SUBJECTS = ['raft:3', 'tangaroa:4'];
 const QUICK_SUBJECTS = ['tangaroa:4'];
 const KILLS = 30;
 const QUICK_KILLS = 6;
+/** After each fault, Tangaroa's timeouts need tens of seconds to return to their base. */
+const MINUTES = 90;
 
-const withKills = (measured: readonly FailoverResult[]): FailoverResult[] =>
-  measured.filter(({ kills }) => kills.length > 0);
+/** Must stand beside the figures, because the kill alone would flatter Tangaroa. */
+const CLOSED_LINK_CAVEAT =
+  'Only Tangaroa reacts to the closed links of a killed leader (S1). Plain Raft and etcd wait for their election timeout, as all three do if the leader hangs or its machine fails.';
 
-function sortedOutagesMs({ kills }: FailoverResult): number[] {
-  return kills.map(({ outageMs }) => outageMs).sort((a, b) => a - b);
+/** The outages of one subject after one kind of fault. */
+interface OutageSeries {
+  readonly name: string;
+  readonly color: number;
+  readonly isHang: boolean;
+  readonly outagesMs: readonly number[];
+  readonly catchUpsMs: readonly number[];
 }
 
-function table(measured: readonly FailoverResult[]): TextTable {
+function outageSeries(measured: readonly FailoverResult[]): OutageSeries[] {
+  return measured.flatMap(({ subject, kills, hangs = [] }, color) =>
+    Object.entries({ killed: kills, hung: hangs })
+      .filter(([, trials]) => trials.length > 0)
+      .map(([fault, trials]) => ({
+        name: `${subject.label}, ${fault}`,
+        color,
+        isHang: trials === hangs,
+        outagesMs: trials.map(({ outageMs }) => outageMs).sort((a, b) => a - b),
+        catchUpsMs: trials.map(({ catchUpMs }) => catchUpMs).sort((a, b) => a - b),
+      })),
+  );
+}
+
+export function outageTable(measured: readonly FailoverResult[]): TextTable {
+  const series = outageSeries(measured);
   const percents = [50, 90, 100].filter((percent) =>
-    measured.every(({ kills }) => hasEnoughSamples(kills.length, percent)),
+    series.every(({ outagesMs }) => hasEnoughSamples(outagesMs.length, percent)),
   );
   return {
     columns: [
       { title: '', left: true },
-      { title: 'kills' },
+      { title: 'trials' },
       { title: 'shortest ms' },
       ...percents.map((percent) => ({ title: percent === 100 ? 'longest ms' : `p${percent} ms` })),
       { title: 'catch-up p50 ms' },
     ],
-    rows: measured.map((one) => {
-      const outages = sortedOutagesMs(one);
-      const catchUps = one.kills.map(({ catchUpMs }) => catchUpMs).sort((a, b) => a - b);
-      return [
-        one.subject.label,
-        String(outages.length),
-        formatNumber(outages[0] ?? 0),
-        ...percents.map((percent) => formatNumber(percentile(outages, percent))),
-        formatNumber(percentile(catchUps, 50)),
-      ];
-    }),
+    rows: series.map(({ name, outagesMs, catchUpsMs }) => [
+      name,
+      String(outagesMs.length),
+      formatNumber(outagesMs[0] ?? 0),
+      ...percents.map((percent) => formatNumber(percentile(outagesMs, percent))),
+      formatNumber(percentile(catchUpsMs, 50)),
+    ]),
   };
 }
 
@@ -84,7 +105,7 @@ function summarizeThrottles({ throttles = [] }: FailoverResult) {
 }
 
 function throttleSections(measured: readonly FailoverResult[]): ReportSection[] {
-  const titles = ['puts/s before', 'puts/s after', 'kept', 'replaced', 'after ms'];
+  const titles = ['puts/s before', 'puts/s after', '× before', 'replaced', 'after ms'];
   const rows = measured.flatMap((one) => {
     const throttled = summarizeThrottles(one);
     if (throttled === null) return [];
@@ -119,9 +140,15 @@ function describeLoad(measured: readonly FailoverResult[]): string {
 }
 
 function conclusionOf(measured: readonly FailoverResult[]): string {
-  const pauses = withKills(measured).map(
-    (one) => `${formatNumber(percentile(sortedOutagesMs(one), 50))} ms (${one.subject.label})`,
-  );
+  const medians = (kind: 'kills' | 'hangs'): string =>
+    measured
+      .flatMap(({ subject, [kind]: trials = [] }) => {
+        const sorted = trials.map(({ outageMs }) => outageMs).sort((a, b) => a - b);
+        return sorted.length === 0
+          ? []
+          : `${formatNumber(percentile(sorted, 50))} ms (${subject.label})`;
+      })
+      .join(', ') || 'not measured';
   const shares = measured.flatMap((one) => {
     const { kept = null, stalled = 0 } = summarizeThrottles(one) ?? {};
     if (stalled > 0) return [`none in ${pluralize(stalled, 'round')} on ${one.subject.label}`];
@@ -129,22 +156,22 @@ function conclusionOf(measured: readonly FailoverResult[]): string {
   });
   const kept =
     shares.length === 0 ? '' : ` Throughput with a throttled leader: ${shares.join('; ')}.`;
-  return `Median outage after the leader is killed: ${pauses.join(', ') || 'not measured'}.${kept}`;
+  return `Median outage after the leader is killed: ${medians('kills')}; after it hangs: ${medians('hangs')}.${kept}`;
 }
 
 /** A curve that rises by one step at the length of each outage. */
 function distributionPlot(measured: readonly FailoverResult[]): string {
   return lineChart({
     title: 'share of outages that were over within a time',
-    x: { title: 'ms from the kill to the next acknowledged put' },
+    x: { title: 'ms from the fault to the next acknowledged put' },
     y: { title: '% over', max: 100 },
     dots: false,
-    series: measured.map((one, color) => {
-      const outages = sortedOutagesMs(one);
+    series: outageSeries(measured).map(({ name, color, isHang, outagesMs: outages }) => {
       const share = (count: number) => (100 * count) / outages.length;
       return {
-        name: one.subject.label,
+        name,
         color,
+        dashed: isHang,
         points: outages.flatMap((ms, at) => [
           { x: ms, y: share(at) },
           { x: ms, y: share(at + 1) },
@@ -154,44 +181,53 @@ function distributionPlot(measured: readonly FailoverResult[]): string {
   });
 }
 
+/** `names` and `defaultKills` apply unless the options give others. */
+export function planFailovers(
+  options: BenchOptions,
+  names: readonly string[],
+  defaultKills: number,
+): MeasurementPlan {
+  const subjects = selectSubjects(options, names);
+  refuseSystems(subjects, ['cometbft'], 'has no leader to kill');
+  requireEtcd(subjects);
+  const kills = options.kills ?? defaultKills;
+  if (options.rounds !== null && options.rounds > kills)
+    throw new RangeError(`--rounds ${options.rounds} needs at least as many --kills, not ${kills}`);
+  const timing = selectTiming(options);
+  const pace = { ...timing, rounds: Math.min(timing.rounds, kills) };
+  const settings = { ...pace, kills, valueBytes: options.valueBytes ?? DEFAULT_VALUE_BYTES };
+  return {
+    pace,
+    rows: makeRows(subjects, [closedLoopWorkload('put', FAILOVER_IN_FLIGHT, settings.valueBytes)]),
+    settings,
+    notes: [],
+    minutes: MINUTES,
+    measure: (context) => runFailovers(subjects, settings, context),
+  };
+}
+
 export const failoverReport: BenchReport = {
   name: 'failover',
-  summary: 'the outage when the leader is killed, and the throughput when it is throttled',
-  title: 'When the leader is killed or throttled',
+  summary: 'the outage when the leader is killed or hangs, and the throughput when it is throttled',
+  title: 'When the leader is killed, hangs or is throttled',
   flags: [...TIMING_FLAGS, ...SUBJECT_FLAGS, 'kills', 'value-bytes', 'csv'],
-  plan: (options) => {
-    const subjects = selectSubjects(options, options.quick ? QUICK_SUBJECTS : SUBJECTS);
-    refuseSystems(subjects, ['cometbft'], 'has no leader to kill');
-    requireEtcd(subjects);
-    const kills = options.kills ?? (options.quick ? QUICK_KILLS : KILLS);
-    if (options.rounds !== null && options.rounds > kills)
-      throw new RangeError(
-        `--rounds ${options.rounds} needs at least as many --kills, not ${kills}`,
-      );
-    const timing = selectTiming(options);
-    const pace = { ...timing, rounds: Math.min(timing.rounds, kills) };
-    const settings = { ...pace, kills, valueBytes: options.valueBytes ?? DEFAULT_VALUE_BYTES };
-    return {
-      pace,
-      rows: makeRows(subjects, [
-        closedLoopWorkload('put', FAILOVER_IN_FLIGHT, settings.valueBytes),
-      ]),
-      settings,
-      notes: [],
-      measure: (context) => runFailovers(subjects, settings, context),
-    };
-  },
+  plan: (options) =>
+    planFailovers(
+      options,
+      options.quick ? QUICK_SUBJECTS : SUBJECTS,
+      options.quick ? QUICK_KILLS : KILLS,
+    ),
   lead: ({ outages }) => conclusionOf(outages),
   sections: ({ outages }) => [
     {
       title: 'Share of outages over within a time',
-      text: 'Each time, the leader gets SIGKILL at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the kill. Then the node restarts and catches up. Timeouts are the defaults.',
-      plot: () => distributionPlot(withKills(outages)),
+      text: 'Each time, the leader gets SIGKILL or SIGSTOP at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the signal. Then the node restarts or continues, and catches up. Timeouts are the defaults.',
+      plot: () => distributionPlot(outages),
     },
     {
       title: 'Outages',
-      text: describeLoad(outages),
-      table: table(withKills(outages)),
+      text: `${CLOSED_LINK_CAVEAT} ${describeLoad(outages)}`,
+      table: outageTable(outages),
     },
     ...throttleSections(outages),
   ],

@@ -1,7 +1,7 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
 import { pluralize } from '../../src/cli/output/text.ts';
 import type { BenchOptions } from '../arguments.ts';
-import { systemOf } from '../cluster/subjects.ts';
+import { systemOf, toleratedFaults } from '../cluster/subjects.ts';
 import type { Workload } from '../contract.ts';
 import { summarizeRounds, type MeasuredRow } from '../run/result.ts';
 import { estimateMinutes } from '../run/rounds.ts';
@@ -24,30 +24,13 @@ import {
   type SubjectPair,
 } from './ratios.ts';
 import { figureSections, omitAbsentSections, type ReportSection } from './sections.ts';
+import { pairsBySize, protocolPairs, sectionsByFaults } from './sizes.ts';
 
 const SUBJECTS = ['raft:3', 'raft:4', 'tangaroa:4', 'raft:5', 'raft:7', 'tangaroa:7'];
 const QUICK_SUBJECTS = ['raft:3', 'tangaroa:4'];
 
-/**
- * Pairs that tolerate the same number of faults, and pairs with the same number of nodes: Byzantine with n = 3f+1,
- * beside crash faults with 2f+1 and 3f+1.
- */
-const PAIRS: readonly SubjectPair[] = [
-  { base: 'raft:3', other: 'tangaroa:4' },
-  { base: 'raft:4', other: 'tangaroa:4' },
-  { base: 'raft:5', other: 'tangaroa:7' },
-  { base: 'raft:7', other: 'tangaroa:7' },
-];
-
-/** The pairs that were measured. Subjects without a pair are compared with the first one. */
-function overheadPairs(rows: readonly MeasuredRow[]): readonly SubjectPair[] {
-  const ids = distinctSubjects(rows).map(({ id }) => id);
-  const known = PAIRS.filter(({ base, other }) => ids.includes(base) && ids.includes(other));
-  const paired = new Set(known.flatMap(({ base, other }) => [base, other]));
-  const base = known[0]?.base ?? ids[0] ?? '';
-  const others = ids.filter((id) => id !== base && !paired.has(id));
-  return [...known, ...others.map((other) => ({ base, other }))];
-}
+const overheadPairs = (rows: readonly MeasuredRow[]): readonly SubjectPair[] =>
+  pairsBySize(distinctSubjects(rows));
 
 /**
  * The subjects that belong on one plot: those that tolerate the same number of traitors, and the ones to compare them
@@ -58,13 +41,14 @@ function comparisons(
 ): { name: string; rows: readonly MeasuredRow[] }[] {
   const pairs = overheadPairs(rows);
   const others = [...new Set(pairs.map(({ other }) => other))];
-  if (pairs.length === 0 || !pairs.every((pair) => PAIRS.includes(pair)))
+  if (pairs.length === 0 || pairs.length > protocolPairs(distinctSubjects(rows)).length)
     return [{ name: '', rows }];
   return others.map((other) => {
     const bases = pairs.filter((pair) => pair.other === other).map(({ base }) => base);
     const of = rows.filter(({ subject }) => subject.id === other || bases.includes(subject.id));
-    const nodes = of.find(({ subject }) => subject.id === other)?.subject.nodes ?? 0;
-    const faults = Math.floor((nodes - 1) / 3);
+    const faults = toleratedFaults(
+      (of.find(({ subject }) => subject.id === other) as MeasuredRow).subject,
+    );
     return {
       name: faults === 1 ? 'one fault tolerated: ' : `${faults} faults tolerated: `,
       rows: of,
@@ -162,6 +146,7 @@ export const overheadReport: BenchReport = {
   lead: ({ rows }) => summarize(rows),
   sections: ({ rows }) => [
     ...comparisons(rows).flatMap(plotsOf),
+    ...sectionsByFaults(rows),
     ...ratioSections(rows, overheadPairs(rows), describeDifferences(rows)),
     ...figureSections(rows),
   ],

@@ -1,7 +1,7 @@
 /** Compares Tangaroa with etcd, and with CometBFT, which also tolerates Byzantine faults. */
 import { cometbftVersion } from '../cluster/cometbft.ts';
 import { etcdVersion } from '../cluster/etcd.ts';
-import { systemOf } from '../cluster/subjects.ts';
+import { systemOf, toleratedFaults } from '../cluster/subjects.ts';
 import type { BenchSubject, SubjectInfo, Workload } from '../contract.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatFigure } from '../../scripts/lib/text/format.ts';
@@ -59,17 +59,15 @@ export function missingPeers(): Map<string, string> {
 const IN_FLIGHT = [1, 16, 64, 256, 1_000];
 
 interface Guarantee {
-  faults: (nodes: number) => string;
+  /** Follows the number of tolerated faults. */
+  faults: string;
   trusts: string;
   checks: string;
   syncs: string;
 }
 
-const crashed = (nodes: number) => `${Math.floor((nodes - 1) / 2)} crashed`;
-const ofAnyKind = (nodes: number) => `${Math.floor((nodes - 1) / 3)} of any kind`;
-
 const RAFT_GUARANTEE: Guarantee = {
-  faults: crashed,
+  faults: 'crashed',
   trusts: 'the node that it asks',
   checks: 'none',
   syncs: 'the log entry, on a majority',
@@ -80,13 +78,13 @@ const GUARANTEES: Readonly<Record<string, Guarantee>> = {
   etcd: RAFT_GUARANTEE,
   raft: RAFT_GUARANTEE,
   cometbft: {
-    faults: ofAnyKind,
+    faults: 'of any kind',
     trusts: 'f+1 nodes that announce the same block',
     checks: "the nodes' proposals and votes; kvstore has no signatures of clients",
     syncs: 'the block and the votes for it, on a quorum',
   },
   tangaroa: {
-    faults: ofAnyKind,
+    faults: 'of any kind',
     trusts: 'equal signed replies of a quorum, or of f+1 after the commit',
     checks: "the client's request, and the nodes' messages",
     syncs: 'the log entry and the proof that a quorum has it, on a quorum',
@@ -112,7 +110,11 @@ function guaranteeTable(rows: readonly MeasuredRow[]): TextTable {
   return makeTable(
     [
       { title: '', left: true, of: ({ label }) => label },
-      { title: 'faults tolerated', left: true, of: ({ faults, nodes }) => faults(nodes) },
+      {
+        title: 'faults tolerated',
+        left: true,
+        of: (one) => `${toleratedFaults(one)} ${one.faults}`,
+      },
       { title: 'the client trusts', left: true, of: ({ trusts }) => trusts },
       { title: 'signatures checked', left: true, of: ({ checks }) => checks },
       { title: 'synced to disk', left: true, of: ({ syncs }) => syncs },

@@ -7,7 +7,12 @@ import {
   median,
 } from '../../scripts/lib/figures/statistics.ts';
 import { barChart } from '../html/bar-chart.ts';
-import { lineChart, type ChartPoint, type ChartSeries } from '../../scripts/lib/html/line-chart.ts';
+import {
+  lineChart,
+  type ChartPoint,
+  type ChartSeries,
+  type LineChart,
+} from '../../scripts/lib/html/line-chart.ts';
 import { SERIES_COLOR_COUNT } from '../../scripts/lib/html/style.ts';
 import type { MeasuredRow } from '../run/result.ts';
 import { formatTick } from '../../scripts/lib/text/format.ts';
@@ -64,13 +69,26 @@ export function distinctXValues(
   return [...new Set(values)].sort((a, b) => a - b);
 }
 
+/** Draws bars if no series has more than one point, which would be a dot without a line. */
+function lineOrBarChart(chart: LineChart): string {
+  if (chart.series.some(({ points }) => points.length > 1)) return lineChart(chart);
+  const bars = chart.series.flatMap(({ name, color, points }) =>
+    points.map(({ x, y, ...range }) => ({
+      name: `${name}, ${formatTick(x)} ${chart.x.title}`,
+      ...range,
+      segments: [{ name, color, value: y }],
+    })),
+  );
+  return barChart({ unit: chart.y.title, groups: [{ name: null, bars }] });
+}
+
 function byLoad(
   rows: readonly MeasuredRow[],
   y: { title: string; log?: boolean },
   series: readonly ChartSeries[],
 ): string {
   const x = { title: 'in flight', log: true, ticks: distinctXValues(rows, closedLoopInFlight) };
-  return lineChart({ title: `${y.title}, by operations in flight`, x, y, series });
+  return lineOrBarChart({ title: `${y.title}, by operations in flight`, x, y, series });
 }
 
 export function throughputPlot(rows: readonly MeasuredRow[]): string {
@@ -88,7 +106,7 @@ export function latencyPlot(rows: readonly MeasuredRow[]): string {
 }
 
 export function openLoopThroughputPlot(rows: readonly MeasuredRow[]): string {
-  return lineChart({
+  return lineOrBarChart({
     title: 'successful operations by operations due each second',
     x: { title: 'operations due each second', ticks: [0, ...distinctXValues(rows, openLoopRate)] },
     y: { title: 'successful operations per second' },
@@ -97,7 +115,7 @@ export function openLoopThroughputPlot(rows: readonly MeasuredRow[]): string {
 }
 
 export function openLoopLatencyPlot(rows: readonly MeasuredRow[]): string {
-  return lineChart({
+  return lineOrBarChart({
     title: 'latency by operations due each second',
     x: { title: 'operations due each second', ticks: [0, ...distinctXValues(rows, openLoopRate)] },
     y: { title: 'latency since due, ms', log: true },

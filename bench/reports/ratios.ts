@@ -1,7 +1,7 @@
 /** Compares subjects at the same load. */
 import { clientKindOf, type ClientKind } from '../cluster/subjects.ts';
 import type { WorkloadOperation } from '../contract.ts';
-import { figureOfRound } from '../figures/figures.ts';
+import { BUSIEST_THREAD_CAVEAT, figureOfRound, findFigureKind } from '../figures/figures.ts';
 import { isSignificant, pairedRatio, type Ratio } from '../../scripts/lib/figures/ratio.ts';
 import { barChart } from '../html/bar-chart.ts';
 import type { RoundMeasurement } from '../load/measurement.ts';
@@ -16,7 +16,7 @@ import {
 import type { TextTable } from '../../scripts/lib/text/table.ts';
 import { canBatch, loadName, makeWorkload, mixName } from '../workloads.ts';
 import { distinctSubjects, distinctWorkloads, findRow, makeChartBar } from './plots.ts';
-import { figureColumn, type ReportSection } from './sections.ts';
+import type { ReportSection } from './sections.ts';
 
 /** The ids of two subjects. Ratios divide the figures of `other` by those of `base`. */
 export interface SubjectPair {
@@ -27,7 +27,7 @@ export interface SubjectPair {
 /** The rows that a ratio compares. */
 export type RowPair = readonly [base: MeasuredRow, other: MeasuredRow];
 
-const MAIN_KEYS = ['perSecond', 'p50Ms', 'cpuUs'];
+const MAIN_KEYS = ['perSecond', 'p50Ms', 'cpuUs', 'threadUs'];
 const DETAIL_KEYS = ['p99Ms', 'writtenKib', 'syncs'];
 
 /**
@@ -196,7 +196,7 @@ function ratioTable(matches: readonly RowPair[], keys: readonly string[]): TextT
   return {
     columns: [
       { title: '', left: true },
-      ...known.map((key) => ({ ...figureColumn(key), left: true })),
+      ...known.map((key) => ({ title: `× ${findFigureKind(key).title}`, left: true })),
     ],
     rows: matches.flatMap((match, at) => [
       ...(names[at] === names[at - 1] ? [] : [[`${names[at]}:`]]),
@@ -212,10 +212,13 @@ export function matchSections(
   keys: readonly string[] = MAIN_KEYS,
 ): ReportSection[] {
   if (matches.length === 0) return [];
+  const hasThread =
+    keys.includes('threadUs') && matches.some((match) => rowRatio(match, 'threadUs') !== null);
+  const thread = hasThread ? `thread µs/op: ${BUSIEST_THREAD_CAVEAT}` : '';
   return [
     {
       title: 'Ratios',
-      text: `${RATIO_LEGEND} ${more}`.trimEnd(),
+      text: [RATIO_LEGEND, more, thread].filter((text) => text !== '').join(' '),
       table: ratioTable(matches, keys),
     },
     { title: 'Further ratios', table: ratioTable(matches, DETAIL_KEYS), shownBy: 'verbose' },

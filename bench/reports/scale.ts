@@ -1,6 +1,4 @@
-/** Measures how the figures change with the number of nodes. */
-import { systemOf } from '../cluster/subjects.ts';
-import { lineChart } from '../../scripts/lib/html/line-chart.ts';
+/** Measures what it costs to tolerate more faults, with both protocols. */
 import type { MeasuredRow } from '../run/result.ts';
 import { IDLE_WORKLOAD } from '../workloads.ts';
 import {
@@ -11,84 +9,51 @@ import {
   selectWorkloads,
   type BenchReport,
 } from './plan.ts';
-import { chartPoints, distinctWorkloads, distinctXValues, throughputBarChart } from './plots.ts';
-import { pairWithFirstSubject, ratioSections, summarizeComparison } from './ratios.ts';
-import { figureSections, omitAbsentSections } from './sections.ts';
+import { distinctSubjects, throughputBarChart } from './plots.ts';
+import { ratioSections, summarizeComparison, type SubjectPair } from './ratios.ts';
+import { figureSections } from './sections.ts';
+import { pairsBySize, sectionsByFaults } from './sizes.ts';
 
-const SUBJECTS = ['tangaroa:4', 'tangaroa:7', 'tangaroa:10', 'tangaroa:13'];
-const QUICK_SUBJECTS = ['tangaroa:4', 'tangaroa:7'];
-const IN_FLIGHT = [1, 64, 256];
+/** The smallest clusters of both protocols that tolerate one to four faults. */
+export const SCALE_PAIRS: readonly SubjectPair[] = [1, 2, 3, 4].map((faults) => ({
+  base: `raft:${2 * faults + 1}`,
+  other: `tangaroa:${3 * faults + 1}`,
+}));
+export const SCALE_SUBJECTS: readonly string[] = SCALE_PAIRS.flatMap(({ base, other }) => [
+  base,
+  other,
+]);
+export const SCALE_IN_FLIGHT: readonly number[] = [1, 256];
+const QUICK_SUBJECTS = SCALE_SUBJECTS.slice(0, 4);
+/** Five rounds of eight clusters can take more than an hour on two cores. */
+const MINUTES = 90;
 
-const nodesOf = ({ subject }: MeasuredRow) => subject.nodes;
-
-/** A plot with one line for each load. */
-function byNodes(rows: readonly MeasuredRow[], key: string, title: string, log: boolean): string {
-  return lineChart({
-    title: `${title} by nodes`,
-    x: { title: 'nodes', log: true, ticks: distinctXValues(rows, nodesOf) },
-    y: { title, log },
-    series: distinctWorkloads(rows).map(({ id, label }, color) => ({
-      name: label,
-      color,
-      points: chartPoints(
-        rows.filter(({ workload }) => workload.id === id),
-        nodesOf,
-        key,
-      ),
-    })),
-  });
-}
-
-const PLOTS = [
-  ['perSecond', 'Operations per second, by nodes', 'operations per second', false],
-  ['p50Ms', 'How long an operation takes, by nodes', 'latency, median, ms', true],
-  [
-    'cpuUs',
-    'CPU time of one operation on all nodes and the client, by nodes',
-    'CPU, µs per operation',
-    true,
-  ],
-  ['framesOut', 'Messages of one operation, by nodes', 'frames sent per operation', true],
-  ['rssMib', 'Memory of a node, by nodes', 'RSS, MiB', false],
-] as const;
+const pairsOf = (rows: readonly MeasuredRow[]): SubjectPair[] =>
+  pairsBySize(distinctSubjects(rows));
 
 export const scaleReport: BenchReport = {
   name: 'scale',
-  summary: 'Tangaroa with 4, 7, 10 and 13 nodes',
-  title: 'Clusters of different sizes',
+  summary: 'plain Raft (3 to 9 nodes) beside Tangaroa (4 to 13), for one to four tolerated faults',
+  title: 'What tolerating more faults costs',
   flags: [...COMPARISON_FLAGS, 'cluster', 'reads'],
   plan: async (options) => {
     const subjects = await selectSubjectsOrClusters(
       options,
-      options.quick ? QUICK_SUBJECTS : SUBJECTS,
+      options.quick ? QUICK_SUBJECTS : SCALE_SUBJECTS,
     );
-    const loads = [IDLE_WORKLOAD, ...selectWorkloads(options, IN_FLIGHT)];
-    return planRows(options, makeRows(subjects, loads));
+    const loads = [IDLE_WORKLOAD, ...selectWorkloads(options, SCALE_IN_FLIGHT)];
+    return { ...planRows(options, makeRows(subjects, loads)), minutes: MINUTES };
   },
-  lead: ({ rows }) => summarizeComparison(rows, pairWithFirstSubject(rows)),
+  lead: ({ rows }) => summarizeComparison(rows, pairsOf(rows)),
   sections: ({ rows }) => {
-    const resting = rows.filter(({ workload }) => workload.id === IDLE_WORKLOAD.id);
-    const loaded = rows.filter((row) => !resting.includes(row));
-    const canPlot = (of: readonly MeasuredRow[], key: string) =>
-      new Set(of.map(({ subject }) => systemOf(subject))).size === 1 &&
-      distinctXValues(of, nodesOf).length > 1 &&
-      of.some(({ figures }) => figures[key] !== undefined);
-    return omitAbsentSections([
-      !canPlot(loaded, 'perSecond') && {
-        title: 'Operations per second',
-        plot: () => throughputBarChart(loaded),
-      },
-      ...PLOTS.map(
-        ([key, title, unit, log]) =>
-          canPlot(loaded, key) && { title, plot: () => byNodes(loaded, key, unit, log) },
-      ),
-      canPlot(resting, 'nodesCores') && {
-        title: 'Cores that a cluster at rest keeps busy, by nodes',
-        text: 'Heartbeats, while no client sends anything.',
-        plot: () => byNodes(resting, 'nodesCores', 'cores, all nodes together', false),
-      },
-      ...ratioSections(rows, pairWithFirstSubject(rows)),
+    const loaded = rows.filter(({ workload }) => workload.id !== IDLE_WORKLOAD.id);
+    const idle = rows.filter((row) => !loaded.includes(row));
+    const plots = sectionsByFaults([...loaded, ...idle]);
+    const bars = { title: 'Operations per second', plot: () => throughputBarChart(loaded) };
+    return [
+      ...(plots.length > 0 ? plots : [bars]),
+      ...ratioSections(rows, pairsOf(rows)),
       ...figureSections(rows),
-    ]);
+    ];
   },
 };

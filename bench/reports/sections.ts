@@ -15,7 +15,7 @@ export interface ReportSection {
   shownBy?: 'verbose' | 'processes';
 }
 
-const SUMMARY = ['perSecond', 'p50Ms', 'p99Ms', 'cpuUs', 'unanswered'];
+const SUMMARY = ['perSecond', 'p50Ms', 'p99Ms', 'cpuUs', 'threadUs', 'unanswered'];
 const SPEED = ['p50Ms', 'p90Ms', 'p99Ms', 'p999Ms', 'maxMs', 'unanswered', 'latenessMs'];
 const COST = [
   ...['cpuUs', 'nodesCpuUs', 'loadCpuUs', 'loadCores', 'othersCores', 'writtenKib', 'diskKib'],

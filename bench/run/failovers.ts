@@ -1,7 +1,11 @@
-/** Throttles and kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
+/** Throttles, stops and kills leaders in several rounds. Each round has a new cluster for every subject in turn. */
 import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRunContext, BenchSubject, RoundTiming, RunningCluster } from '../contract.ts';
-import { BACKOFF_RESET_TIMEOUT_MS, CATCH_UP_TIMEOUT_MS } from '../load/kill.ts';
+import {
+  BACKOFF_RESET_TIMEOUT_MS,
+  CATCH_UP_TIMEOUT_MS,
+  type KillLeaderTask,
+} from '../load/kill.ts';
 import type { LoadGenerator } from '../load/process.ts';
 import { LEADER_CHANGE_TIMEOUT_MS, type ThrottleResult } from '../load/throttle.ts';
 import { closedLoopWorkload } from '../workloads.ts';
@@ -14,6 +18,8 @@ type KillPlan = RoundTiming & { kills: number; valueBytes: number };
 /** A small steady load, with a put in flight at all times. */
 export const FAILOVER_IN_FLIGHT = 8;
 const STEADY_MS = 500;
+/** How long the load runs to find out whether other programs use the machine. */
+const SAMPLE_SECONDS = 0.4;
 /** Kills happen at different moments between two heartbeats. Steps of the golden ratio spread them evenly. */
 const SPREAD_MS = 200;
 const GOLDEN = 0.618_033_988_75;
@@ -37,14 +43,17 @@ function steadyLoad(cluster: RunningCluster, valueBytes: number) {
 async function killOnce(
   cluster: RunningCluster,
   load: LoadGenerator,
-  { valueBytes, at }: { valueBytes: number; at: number },
+  { valueBytes, at, signal }: Pick<KillLeaderTask, 'valueBytes' | 'signal'> & { at: number },
 ): Promise<LeaderKillResult> {
-  cluster.expectKill();
+  const workload = closedLoopWorkload('put', FAILOVER_IN_FLIGHT, valueBytes);
+  const { othersCores, stealCores } = await load.measure(workload, SAMPLE_SECONDS);
+  if (signal === 'SIGKILL') cluster.expectKill();
   const afterMs = delayBeforeKillMs(at);
-  const task = { ...steadyLoad(cluster, valueBytes), afterMs };
+  const task = { ...steadyLoad(cluster, valueBytes), afterMs, signal };
   const { node, outageMs } = await load.do('killLeader', task, afterMs + BACKOFF_RESET_TIMEOUT_MS);
-  await cluster.restart(node);
-  return { node, outageMs, catchUpMs: await load.do('waitForCatchUp', node, CATCH_UP_TIMEOUT_MS) };
+  if (signal === 'SIGKILL') await cluster.restart(node);
+  const catchUpMs = await load.do('waitForCatchUp', node, CATCH_UP_TIMEOUT_MS);
+  return { node, outageMs, catchUpMs, othersCores, stealCores };
 }
 
 function throttleOnce(
@@ -62,11 +71,13 @@ export async function runFailovers(
   plan: KillPlan,
   context: BenchRunContext,
 ): Promise<ReportData> {
-  const { rounds, kills, valueBytes, warmUpSeconds } = plan;
+  const { rounds, valueBytes, warmUpSeconds } = plan;
   const throttled = new Map<string, ThrottleResult[]>(subjects.map(({ id }) => [id, []]));
-  const measured = new Map<string, LeaderKillResult[]>(subjects.map(({ id }) => [id, []]));
+  const measured = new Map<string, Record<'kill' | 'hang', LeaderKillResult>[]>(
+    subjects.map(({ id }) => [id, []]),
+  );
   const failures: MeasurementFailure[] = [];
-  for (const [index, share] of killsPerRound(kills, rounds).entries()) {
+  for (const [index, share] of killsPerRound(plan.kills, rounds).entries()) {
     for (const subject of orderForRound(subjects, index + 1)) {
       const mine = measured.get(subject.id) ?? [];
       if (share === 0 || context.isLate()) continue;
@@ -83,10 +94,13 @@ export async function runFailovers(
           const kept = Math.round((100 * throttle.afterPerSecond) / throttle.beforePerSecond);
           context.log(`${subject.label}: ${throttle.node} throttled, ${kept} % of the puts remain`);
           for (let count = 0; count < share && !context.isLate(); count++) {
-            const kill = await killOnce(cluster, load, { valueBytes, at: mine.length });
-            mine.push({ ...kill, round: index + 1 });
+            const trial = { valueBytes, at: mine.length };
+            const hang = await killOnce(cluster, load, { ...trial, signal: 'SIGSTOP' });
+            const kill = await killOnce(cluster, load, { ...trial, signal: 'SIGKILL' });
+            // Both count, or neither, so that no result shows the kill alone.
+            mine.push({ kill: { ...kill, round: index + 1 }, hang: { ...hang, round: index + 1 } });
             context.log(
-              `${subject.label}: kill ${mine.length} of ${kills}: ${kill.node}, ${Math.round(kill.outageMs)} ms`,
+              `${subject.label}: kill ${mine.length} of ${plan.kills}: ${kill.node}, ${Math.round(kill.outageMs)} ms; ${hang.node} hung: ${Math.round(hang.outageMs)} ms`,
             );
           }
         }),
@@ -96,10 +110,11 @@ export async function runFailovers(
   const workload = closedLoopWorkload('put', FAILOVER_IN_FLIGHT, valueBytes);
   const outages = subjects.flatMap((subject) => {
     const of = measured.get(subject.id) ?? [];
+    const [kills, hangs] = [of.map(({ kill }) => kill), of.map(({ hang }) => hang)];
     const throttles = throttled.get(subject.id) ?? [];
     return throttles.length === 0
       ? []
-      : [{ subject: subjectInfo(subject), workload, kills: of, throttles }];
+      : [{ subject: subjectInfo(subject), workload, kills, hangs, throttles }];
   });
   return { ...EMPTY_REPORT_DATA, outages, failures };
 }

@@ -31,6 +31,9 @@ export interface LeaderKillResult {
   node: string;
   outageMs: number;
   catchUpMs: number;
+  /** The cores that other programs and the hypervisor took just before. Results of earlier releases lack them. */
+  othersCores?: number | null;
+  stealCores?: number | null;
 }
 
 export interface FailoverResult {
@@ -38,6 +41,8 @@ export interface FailoverResult {
   /** Results of earlier releases lack it. */
   workload?: Workload;
   kills: readonly LeaderKillResult[];
+  /** A leader that hangs, one for each kill. Results of earlier releases lack it. */
+  hangs?: readonly LeaderKillResult[];
   throttles?: readonly ThrottleResult[];
 }
 
@@ -56,6 +61,9 @@ export interface LinkLatency {
 export interface BenchResult {
   format: typeof BENCH_RESULT_FORMAT;
   report: string;
+  /** For the report `publish`: its part, and the measured release. A result of an earlier release lacks both. */
+  part?: string;
+  release?: string;
   machine: HostInfo;
   loadAtEnd: number;
   /** Where the nodes kept their data. Results of earlier releases lack it. */
@@ -83,6 +91,8 @@ export interface BenchResult {
 /** The part of a result that a report's plan measures. */
 export type ReportData = Pick<
   BenchResult,
+  | 'part'
+  | 'release'
   | 'rows'
   | 'outages'
   | 'absences'

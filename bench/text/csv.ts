@@ -36,12 +36,19 @@ function roundRecords({ subject, workload, rounds }: MeasuredRow): Record<string
     seconds: measurement.seconds,
     operations: measurement.operations,
     failed: measurement.failed,
-    ...Object.fromEntries(FIGURE_KINDS.map(({ key }) => [key, figureOfRound(measurement, key)])),
+    ...Object.fromEntries(
+      FIGURE_KINDS.filter(({ key }) => key !== 'threadUs').map(({ key }) => [
+        key,
+        figureOfRound(measurement, key),
+      ]),
+    ),
+    // New columns come last, so that the released ones keep their places.
     isEncrypted: subject.isEncrypted,
+    threadUs: figureOfRound(measurement, 'threadUs'),
   }));
 }
 
-function killRecords({ subject, workload, kills }: FailoverResult): Record<string, Cell>[] {
+function killRecords({ subject, workload, kills, hangs }: FailoverResult): Record<string, Cell>[] {
   return kills.map((kill, at) => ({
     subject: subject.id,
     nodes: subject.nodes,
@@ -52,6 +59,9 @@ function killRecords({ subject, workload, kills }: FailoverResult): Record<strin
     node: kill.node,
     outageMs: kill.outageMs,
     catchUpMs: kill.catchUpMs,
+    hungNode: hangs?.[at]?.node,
+    hangOutageMs: hangs?.[at]?.outageMs,
+    hangCatchUpMs: hangs?.[at]?.catchUpMs,
   }));
 }
 

@@ -20,7 +20,9 @@ import {
   REPORTS,
   reportsAccepting,
 } from '../../bench/reports/index.ts';
+import { PART_NAMES } from '../../bench/reports/publish.ts';
 import { clusterSetupFor } from '../../bench/run/loaded-cluster.ts';
+import { estimateMinutes } from '../../bench/run/rounds.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tangaroa-bench-test-'));
 /** Plans ask these programs only for their versions. */
@@ -58,6 +60,7 @@ const MEASURING = {
   subjects: ['tls:7', '"id":"tls:7"'],
   cluster: [directory, 'it has no client keys'],
   before: [CLONE, '"id":"before:4"'],
+  part: ['scale', '"id":"tangaroa:13"'],
   data: [DATA, 'import of data.jsonl (1 record)'],
   quick: [null, '"warmUpSeconds":2'],
 } as const satisfies Partial<Record<BenchFlag, readonly [string | null, string]>>;
@@ -120,6 +123,7 @@ test.for([
   ['failover --kills 2 --rounds 3', /needs at least as many --kills/u],
   ['backups --in-flight 1,2', /one number/u],
   ['backups --quick --keys 5', /give one of them/u],
+  ['publish --part cost', /--part takes one of comparison, .*failover, not 'cost'/u],
   ['publish --rounds 4', /at least 5 --rounds/u],
 ] as const)('%s is refused', async ([line, message]) => {
   await expect(planOf(...line.split(' '))).rejects.toThrow(message);
@@ -145,6 +149,14 @@ test.for(['3.6.0', '3.10.1', '4.0.0-rc.1'])('publish accepts etcd %s', async (ve
   const { rows } = await planOf('publish');
   expect(rows.map(({ subject }) => subject.version)).toContain(`etcd ${version}`);
 });
+
+test.for(PART_NAMES.filter((part) => part !== 'failover'))(
+  'the part %s of publish takes less than an hour',
+  async (part) => {
+    const { rows, pace } = await planOf('publish', '--part', part);
+    expect(estimateMinutes(rows, pace)).toBeLessThan(60);
+  },
+);
 
 test('--quick plans the loads of the README, and announces its duration', async () => {
   const { rows, measure } = await planOf('--quick');

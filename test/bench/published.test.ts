@@ -1,23 +1,30 @@
 /** The figures of README and manual are those of the committed run. */
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test, vi } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
+import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { writeOutputs } from '../../bench/outputs.ts';
 import { REPOSITORY_URL } from '../../bench/paths.ts';
-import { publishedBlocks } from '../../bench/publish/blocks.ts';
+import { publishedContent } from '../../bench/publish/blocks.ts';
 import {
-  PUBLISHED_RESULT_FILE,
   publishedFiles,
+  publishedResultFile,
+  rejectedResultFile,
   whyUnpublishable,
 } from '../../bench/publish/pages.ts';
 import { computeFigures } from '../../bench/figures/figures.ts';
 import type { RoundMeasurement } from '../../bench/load/measurement.ts';
-import { PRODUCT } from '../../bench/reports/publish.ts';
+import { PART_NAMES, PRODUCT, splitIntoParts, type PartName } from '../../bench/reports/publish.ts';
+import { SCALE_SUBJECTS } from '../../bench/reports/scale.ts';
 import { readBenchResult, type BenchResult } from '../../bench/run/result.ts';
+import { closedLoopWorkload } from '../../bench/workloads.ts';
+import { rowOf } from './results.ts';
 
 const pathOf = (file: string) => fileURLToPath(new URL(file, REPOSITORY_URL));
-const published = readBenchResult(pathOf(PUBLISHED_RESULT_FILE));
+const PAGE = 'docs/measurements.md';
+const read = (part: PartName) => readBenchResult(pathOf(publishedResultFile(part)));
+const published = read('comparison');
 
 async function outdatedFiles(result: BenchResult): Promise<string[]> {
   return Object.entries(await publishedFiles(result))
@@ -26,27 +33,97 @@ async function outdatedFiles(result: BenchResult): Promise<string[]> {
 }
 
 /** The published result, with a change to each of Tangaroa's rounds. */
-function altered(change: Partial<RoundMeasurement>, roundsMax = Infinity): BenchResult {
-  const rows = published.rows.map((row) => {
+function altered(
+  change: Partial<RoundMeasurement>,
+  roundsMax = Infinity,
+  result = published,
+): BenchResult {
+  const rows = result.rows.map((row) => {
     if (row.subject.id !== PRODUCT) return row;
     const rounds = row.rounds.slice(0, roundsMax).map((round) => ({ ...round, ...change }));
     return { ...row, rounds, figures: computeFigures(rounds) };
   });
-  return { ...published, rows };
+  return { ...result, rows };
 }
 
-test('the pages and the chart agree with the published run', async () => {
-  expect(whyUnpublishable(published)).toBeNull();
-  const advice = `npm run bench -- publish --from ${PUBLISHED_RESULT_FILE} writes them again`;
-  expect(await outdatedFiles(published), advice).toEqual([]);
+const PUBLISHED_PARTS = PART_NAMES.filter((part) => existsSync(pathOf(publishedResultFile(part))));
+
+test.for(PUBLISHED_PARTS)('the pages and charts agree with the published part %s', async (part) => {
+  expect(whyUnpublishable(read(part))).toBeNull();
+  const advice = `npm run bench -- publish --from ${publishedResultFile(part)} writes them again`;
+  expect(await outdatedFiles(read(part)), advice).toEqual([]);
 });
 
 test('they disagree with any other run', async () => {
-  expect(await outdatedFiles(altered({ operations: 30, perSecond: 10 }))).toEqual([
+  const other = { operations: 30, perSecond: 10 };
+  expect(await outdatedFiles(altered(other))).toEqual(['README.md', PAGE]);
+  expect(await outdatedFiles(altered(other, Infinity, read('ablation')))).toEqual([
     'docs/ablation.svg',
-    'README.md',
-    'docs/measurements.md',
+    PAGE,
   ]);
+});
+
+test('a run of an earlier release has the first three parts', () => {
+  const parts = (['comparison', 'encrypted', 'ablation'] as const).map(read);
+  const rows = new Map(
+    parts.toReversed().flatMap((one) => one.rows.map((row) => [row.id, row] as const)),
+  );
+  const { part: _, ...whole } = { ...published, rows: [...rows.values()] };
+  const idsOf = (one: BenchResult) => [one.part, one.rows.map(({ id }) => id).sort()];
+  expect(splitIntoParts(whole).map(idsOf)).toEqual(parts.map(idsOf));
+});
+
+const SCALE: BenchResult = {
+  ...published,
+  part: 'scale',
+  release: '9.9.9',
+  rows: SCALE_SUBJECTS.flatMap((id, at) =>
+    [1, 256].map((inFlight) =>
+      rowOf(id, id, closedLoopWorkload('put', inFlight, 200), [at + 1, at + 1]),
+    ),
+  ),
+};
+
+function failover(othersCores: number, rounds = 5): BenchResult {
+  const trials = (outageMs: number) =>
+    Array.from({ length: rounds }, (_, at) => ({
+      round: at + 1,
+      node: 'n',
+      outageMs,
+      catchUpMs: 9,
+      othersCores,
+    }));
+  const outages = [{ subject: parseSubject(PRODUCT), kills: trials(200), hangs: trials(900) }];
+  return { ...published, part: 'failover', release: '9.9.9', rows: [], outages };
+}
+
+test.for([
+  [SCALE, /\| +4 \| +9, 13 \|[^]*\| +4 \| +1\.14 \(1\.14–1\.14\) \|[^]*\(scale\.svg\)/u],
+  [failover(0), /4 nodes, killed +\| +5 \| +200 \|[^]*4 nodes, hung +\| +5 \| +900 \|/u],
+] as const)(
+  'part %# writes its block with its own conditions, and keeps all others',
+  async ([result, figures]) => {
+    const block = new RegExp(`<!-- bench:${result.part} -->[^]*?<!-- /bench -->`, 'u');
+    const page = (await publishedFiles(result))[PAGE]!;
+    expect(block.exec(page)?.[0]).toMatch(figures);
+    expect(block.exec(page)?.[0]).toContain('Release 9.9.9');
+    expect(page.replace(block, '')).toBe(readFileSync(pathOf(PAGE), 'utf8').replace(block, ''));
+  },
+);
+
+test('the chart by size is a file with its own styles, and names both protocols', () => {
+  expect(publishedContent(SCALE).files!['docs/scale.svg']).toMatch(
+    /^<svg xmlns=[^]*<style>[^]*>plain Raft<\/text>[^]*>Tangaroa<\/text>/u,
+  );
+});
+
+test('the cost table has the busiest thread, if the run has measured it', () => {
+  const rows = ['raft:3', PRODUCT, 'etcd:3'].map((id) =>
+    rowOf(id, id, closedLoopWorkload('put', 1, 200)),
+  );
+  expect(publishedContent({ ...published, rows }).blocks[PAGE]!['cost']).toContain(
+    '× busiest thread',
+  );
 });
 
 test('the headline compares with etcd on equal clients, and names the best load that only ours batches', () => {
@@ -62,7 +139,7 @@ test('the headline compares with etcd on equal clients, and names the best load 
     const rounds = row.rounds.map((round) => ({ ...round, perSecond }));
     return { ...row, rounds, figures: computeFigures(rounds) };
   });
-  const headline = publishedBlocks({ ...published, rows })['README.md']!['headline'];
+  const headline = publishedContent({ ...published, rows }).blocks['README.md']!['headline'];
   expect(headline).toContain('3 % to 90 % of the throughput of our own plain Raft');
   expect(headline).toContain("8 % to 90 % of etcd's, or up to 70 % if only our client batches.");
 });
@@ -79,8 +156,13 @@ function linksTableOf(rates: Record<string, number>, operations: readonly string
       return { ...row, subject: { ...row.subject, id }, rounds, figures: computeFigures(rounds) };
     }),
   );
-  const table = publishedBlocks({ ...published, rows })['docs/measurements.md']!['encrypted']!;
-  return table.replaceAll(/ \(.*?\)/gu, '').split('\n');
+  const table = publishedContent({ ...published, part: 'encrypted', rows }).blocks[PAGE]![
+    'encrypted'
+  ]!;
+  return table
+    .split('\n\n')[0]!
+    .replaceAll(/ \(.*?\)/gu, '')
+    .split('\n');
 }
 
 const RATES = {
@@ -111,6 +193,8 @@ test.for<[string, BenchResult]>([
   ['warm-up', altered({ isWarm: false })],
   ['other programs', altered({ othersCores: 0.5 })],
   ['hypervisor', altered({ stealCores: 0.5 })],
+  ['other programs', failover(0.5)],
+  ['fewer than 5 rounds', failover(0, 4)],
   ['incomplete', { ...published, incomplete: 'interrupted' }],
   ['a measurement failed', { ...published, failures: [{ where: 'etcd', round: 1, message: '' }] }],
 ])('a run is not published: %s', ([reason, result]) => {
@@ -119,7 +203,7 @@ test.for<[string, BenchResult]>([
 
 test('a run that measured nothing does not replace the last rejected result', async () => {
   const writtenMs = () =>
-    statSync(pathOf('dist/unpublished.json'), { throwIfNoEntry: false })?.mtimeMs;
+    statSync(pathOf(rejectedResultFile('comparison')), { throwIfNoEntry: false })?.mtimeMs;
   const before = writtenMs();
   vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   await writeOutputs(

@@ -8,6 +8,7 @@ import { parseBenchArguments } from '../../bench/arguments.ts';
 import { parseSubject } from '../../bench/cluster/subjects.ts';
 import { renderReportPage } from '../../bench/html/page.ts';
 import { findReport, planReport, REPORTS } from '../../bench/reports/index.ts';
+import { pairsBySize } from '../../bench/reports/sizes.ts';
 import { describeClients, rowRatio } from '../../bench/reports/ratios.ts';
 import {
   EMPTY_REPORT_DATA,
@@ -175,9 +176,66 @@ test('the conclusion of failover names each subject, also in results without a t
     { subject: { id: 'etcd:3', label: 'etcd, 3 nodes', nodes: 3 }, kills },
   ] as BenchResult['outages'];
   expect(viewOf({ ...result, outages }).lead).toBe(
-    'Median outage after the leader is killed: 900 ms (Tangaroa, 4 nodes), 1,500 ms (etcd, 3 nodes). ' +
+    'Median outage after the leader is killed: 900 ms (Tangaroa, 4 nodes), 1,500 ms (etcd, 3 nodes); ' +
+      'after it hangs: 1,300 ms (Tangaroa, 4 nodes). ' +
       'Throughput with a throttled leader: × 0.90 (no confidence interval) on Tangaroa, 4 nodes.',
   );
+});
+
+test('failover shows the hang beside the kill, and says why they differ', () => {
+  const result = resultOf('failover');
+  expect(textOf(result)).toMatch(
+    /Only\sTangaroa\sreacts\sto\sthe\sclosed[^]*killed +3 +800 [^]*hung +3 +1,200 /u,
+  );
+  expect(formatCsv(result)).toMatch(
+    /,outageMs,catchUpMs,hungNode,hangOutageMs,hangCatchUpMs\r\n.*,800,100,n,1200,100\r\n/u,
+  );
+});
+
+test.for([
+  [
+    'raft:3 raft:5 raft:7 raft:9 tangaroa:4 tangaroa:7 tangaroa:10 tangaroa:13',
+    'tangaroa:4/raft:3 tangaroa:7/raft:5 tangaroa:7/raft:7 tangaroa:10/raft:7 tangaroa:13/raft:9',
+  ],
+  [
+    'raft:3 raft:4 tangaroa:4 raft:5 raft:7 tangaroa:7',
+    'tangaroa:4/raft:3 tangaroa:4/raft:4 tangaroa:7/raft:5 tangaroa:7/raft:7',
+  ],
+  ['etcd:3 etcd:7 etcd-api:4 etcd-api:10', 'etcd-api:4/etcd:3 etcd-api:10/etcd:7'],
+  ['tangaroa:4 tangaroa:7 tangaroa:10', 'tangaroa:7/tangaroa:4 tangaroa:10/tangaroa:4'],
+] as const)('of %s, these are compared: %s', ([ids, expected]) => {
+  const pairs = pairsBySize(ids.split(' ').map((id) => parseSubject(id)));
+  expect(pairs.map(({ base, other }) => `${other}/${base}`).join(' ')).toBe(expected);
+});
+
+test.for([
+  ['scale', [4, 4]],
+  ['scale --quick', [2, 2]],
+  ['overhead', [3, 2]],
+] as const)('%s draws a line for each protocol, by tolerated faults', async ([line, dots]) => {
+  const { sections } = viewOf(await plannedResult(...line.split(' ')));
+  for (const figure of ['Throughput', 'Latency', 'CPU time', 'The busiest thread', 'Frames']) {
+    const title = `${figure}, by tolerated faults: put 200 B, 1 in flight`;
+    const plot = sections.find((section) => section.title === title)!.plot!();
+    const count = (name: string) =>
+      plot.match(new RegExp(`>${name}: [\\d.,]+ at \\d faults`, 'gu'))?.length;
+    expect([count('plain Raft'), count('Tangaroa')]).toEqual(dots);
+  }
+});
+
+test('a chart with one dot for each series has bars, and no chart has an empty band', async () => {
+  const single = await plannedResult('overhead', '--subjects=raft:3,tangaroa:4', '--in-flight=1');
+  expect(renderReportPage(viewOf(single), single)).not.toContain('<svg');
+  // Too few samples for a 99th percentile leave its series without points.
+  const quick = await plannedResult('--quick');
+  const page = renderReportPage(viewOf(quick), quick);
+  expect([page.includes('class="band'), page.includes('d="Z"')]).toEqual([true, false]);
+});
+
+test('the columns of ratios are headed with ×, and the busiest thread is called a bound', async () => {
+  const text = textOf(await plannedResult('--quick'), false);
+  expect(text).toMatch(/× ops\/s +× p50 ms +× CPU µs\/op[^]*× thread µs\/op/u);
+  expect(text).toMatch(/a\sbound\sfrom\sone\smachine/u);
 });
 
 test('a wide table is split, and each part names the rows', () => {
@@ -233,7 +291,10 @@ test('notes name a busy machine, and a row that was not warm', () => {
 test('failover reports a leader that stalled, also if the run ended before the first kill', () => {
   const result = resultOf('failover');
   const throttles = [{ node: 'n', replacedMs: null, beforePerSecond: 200, afterPerSecond: 0 }];
-  const early = { ...result, outages: [{ ...result.outages[0]!, kills: [], throttles }] };
+  const early = {
+    ...result,
+    outages: [{ ...result.outages[0]!, kills: [], hangs: [], throttles }],
+  };
   expect(textOf(early)).toMatch(/not measured\.\s+Throughput\s[^.]*none\sin\s1\sround/u);
   expect(renderReportPage(viewOf(early), early)).not.toMatch(/NaN|undefined|Infinity/u);
 });
@@ -259,6 +320,7 @@ test('the CSV has a line for each row and round, and no cell that a spreadsheet 
   expect(head).toContain(
     ',subject,nodes,version,workload,operation,inFlight,duePerSecond,clients,valueBytes,keys,',
   );
+  expect(head).toMatch(/,latenessMs,isEncrypted,threadUs$/u);
   expect(first).toContain(`,"'=1+1,""x"":3",3,,put-200-64-from-8,put,64,,8,200,4096,`);
 });
 

@@ -38,6 +38,7 @@ export function measurement(factor: number): MeasuredRow['rounds'][number] {
   const one = {
     leads: false,
     cpuUs: 1e6,
+    mainThreadUs: 8e5,
     writtenBytes: 4096,
     diskBytes: 2048,
     rssBytes: 2 ** 27,
@@ -111,12 +112,13 @@ export function resultOf(report: string): BenchResult {
     ),
   );
   const kills = [800, 900, 1_000].map((outageMs) => ({ node: 'n', outageMs, catchUpMs: 100 }));
+  const hangs = kills.map((kill) => ({ ...kill, outageMs: kill.outageMs + 400 }));
   const throttles = [{ node: 'n', replacedMs: 2_000, beforePerSecond: 200, afterPerSecond: 180 }];
   const subject = { id: 'tangaroa:4', label: HOSTILE, nodes: 4 };
   return makeBenchResult(
     {
       rows: report === 'failover' ? [] : rows,
-      outages: report === 'failover' ? [{ subject, kills, throttles }] : [],
+      outages: report === 'failover' ? [{ subject, kills, hangs, throttles }] : [],
       ...(report === 'snapshots' ? { absences: [{ subject, ...ABSENCE }] } : {}),
       ...(report === 'wan' ? { links: LINKS } : {}),
       ...(report === 'backups' ? { copies: [{ subject, ...COPIES }] } : {}),

@@ -223,6 +223,19 @@ test('one cluster is measured with and without watches', async () => {
   expect(rows.map(({ subject }) => subject.id)).toEqual(['tangaroa:4', 'quiet-watches:4']);
 });
 
+test('failover lets a leader hang, continues it, and kills the next', async () => {
+  const json = join(directory, 'result.json');
+  await bench(['failover', ...SMALL, '--subjects=raft:3,etcd:3', '--kills=1', '--json', json]);
+  const { outages, failures } = readBenchResult(json);
+  expect(failures).toEqual([]);
+  expect(outages.map(({ kills, hangs }) => [kills.length, hangs?.length])).toEqual([
+    [1, 1],
+    [1, 1],
+  ]);
+  // No follower stands for election before most of its timeout has passed.
+  for (const { hangs } of outages) expect(hangs![0]!.outageMs).toBeGreaterThan(400);
+});
+
 test('over links with a delay, no put is faster than the delays of its path', async () => {
   const json = join(directory, 'result.json');
   const far = ['--delay=20ms', '--subjects=raft:3', '--in-flight=1', '--directory', directory];

@@ -152,6 +152,7 @@ export async function connect(
   );
   return {
     clients: channels.map(driverClient),
+    nodeClients: statusChannels.map(({ channel }) => driverClient(channel)),
     counts: async () => {
       const all = await statuses();
       const leads = leaderAmong(all)?.name ?? null;

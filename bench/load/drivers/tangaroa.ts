@@ -110,6 +110,7 @@ export async function connectWith(
         driverClient(client, prefix, counter, { timeoutMs }),
       ),
     clientCounts: () => ({ ...counter.counts }),
+    isServedByMainThreads: true,
     nodes: first.nodes,
     counts: async (timeoutMs = COUNTS_MS) => {
       const reports = await first.statusAll({ timeoutMs, waitForAll: false });

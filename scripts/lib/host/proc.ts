@@ -17,7 +17,7 @@ function parseCpuFields(text: string, first: number): number {
   return (user + system) * TICK_US;
 }
 
-/** Parses /proc/PID/stat: the CPU time of all threads. */
+/** Parses /proc/PID/stat: the CPU time of all threads. In /proc/PID/task/TID/stat, it is that of one thread. */
 export const parseProcessCpuUs = (text: string): number => parseCpuFields(text, 11);
 
 /** Parses /proc/PID/stat: the CPU time of child processes that have ended, and of their children. */
@@ -73,6 +73,9 @@ function sample<T>(file: string, parse: (text: string) => T): T | null {
 }
 
 export const sampleResidentMemory = (pid: number) => sample(`${pid}/status`, parseResidentMemory);
+/** The main thread has the id of its process. */
+export const sampleMainThreadCpuUs = (pid: number) =>
+  sample(`${pid}/task/${pid}/stat`, parseProcessCpuUs);
 export const sampleEndedChildrenCpuUs = () => sample('self/stat', parseEndedChildrenCpuUs);
 export const sampleMachineCpu = () => sample('stat', parseMachineCpuUs);
 

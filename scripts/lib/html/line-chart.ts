@@ -1,7 +1,8 @@
 /** Lines over an axis, each with the band between its lowest and highest round. */
 import { formatNumber, formatTick } from '../text/format.ts';
 import { linearTicks, logTicks, makeAxisScale } from './scale.ts';
-import { element, htmlLegend, svgPathData, svgText } from './svg.ts';
+import { PAGE_CSS } from './style.ts';
+import { element, htmlLegend, svgPathData, svgText, type Markup } from './svg.ts';
 
 export interface ChartPoint {
   x: number;
@@ -25,7 +26,7 @@ interface Span {
   shaded: boolean;
 }
 
-interface LineChart {
+export interface LineChart {
   /** Describes the chart for screen readers. */
   title: string;
   x: { title: string; log?: boolean; ticks?: readonly number[] };
@@ -45,6 +46,7 @@ const TOP = 40;
 const RIGHT = WIDTH - 24;
 const PLOT_HEIGHT = 288;
 const BELOW = 52;
+const LEGEND_ROW = 20;
 
 interface Plot {
   top: number;
@@ -146,17 +148,48 @@ function background(
   });
 }
 
-/** Returns HTML. The chart needs at least one point. */
-export function lineChart(chart: LineChart): string {
-  const { title, series, dots = true, x, spans = [], height = PLOT_HEIGHT } = chart;
+/** The content of the SVG element, and its size. A series without points is left out. */
+function draw(chart: LineChart) {
+  const { title, dots = true, x, spans = [], height = PLOT_HEIGHT } = chart;
+  const series = chart.series.filter(({ points }) => points.length > 0);
   const plot = { top: TOP, bottom: TOP + height };
   const placed = axes(chart, plot);
-  const viewBox = `0 0 ${WIDTH} ${plot.bottom + BELOW}`;
-  const drawing = element('svg', { viewBox, role: 'img', 'aria-label': title }, [
+  const content: Markup[] = [
     element('title', {}, title),
     ...background(spans, placed, plot),
     ...frame(chart, placed, plot),
     ...series.flatMap((one) => line(one, placed, dots, x.title)),
-  ]);
-  return htmlLegend(series) + drawing.markup;
+  ];
+  const attributes = {
+    viewBox: `0 0 ${WIDTH} ${plot.bottom + BELOW}`,
+    role: 'img',
+    'aria-label': title,
+  };
+  return { series, content, attributes };
+}
+
+/** Returns HTML. The chart needs at least one point. */
+export function lineChart(chart: LineChart): string {
+  const { series, content, attributes } = draw(chart);
+  return htmlLegend(series) + element('svg', attributes, content).markup;
+}
+
+/** The chart as an SVG file, with its styles. Its legend is in the top left corner, where rising lines leave space. */
+export function lineChartFile(chart: LineChart): string {
+  const { series, content, attributes } = draw(chart);
+  const legend = series.flatMap(({ name, color }, at) => {
+    const y = TOP + LEGEND_ROW * (at + 1);
+    const d = svgPathData([
+      [LEFT + 12, y - 4],
+      [LEFT + 34, y - 4],
+    ]);
+    return [element('path', { class: `line series-${color}`, d }), svgText(LEFT + 42, y, name)];
+  });
+  const style = element(
+    'style',
+    {},
+    `${PAGE_CSS}svg{margin:0;font-family:sans-serif;background:var(--card)}`,
+  );
+  const file = { xmlns: 'http://www.w3.org/2000/svg', width: WIDTH, ...attributes };
+  return `${element('svg', file, [style, ...content, ...legend]).markup}\n`;
 }
