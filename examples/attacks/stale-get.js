@@ -8,7 +8,7 @@ export default {
   tries: 'the leader answers each get with the first result that it gave for that key',
   onReply: (reply, _client, node) =>
     node.mapResults(reply, (result, command) => {
-      if (command?.type !== 'get') return;
+      if (command?.type !== 'get' || node.decodeResult(result)?.type !== 'get') return;
       if (!firstResults.has(String(command.key))) firstResults.set(String(command.key), result);
       return firstResults.get(String(command.key));
     }),

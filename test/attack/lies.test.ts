@@ -26,13 +26,15 @@ const LIES: readonly (readonly [file: string, harm: RegExp, checker: string])[] 
   ['test/fixtures/lies/stale-scan.mjs', FALSE_ANSWER, 'linearizable'],
   ['test/fixtures/lies/two-faced.mjs', FALSE_ANSWER, 'linearizable'],
   ['test/fixtures/lies/watch-suppressed.mjs', FALSE_ANSWER, 'linearizable'],
-  ['test/fixtures/lies/expired-lives.mjs', FALSE_ANSWER, 'linearizable'],
+  // While no later entry deletes the value, the harm is a watch that never reports its expiry.
+  ['test/fixtures/lies/expired-lives.mjs', FALSE_ANSWER, '(linearizable|liveness)'],
   ['test/fixtures/lies/deposed-leader.mjs', FALSE_ANSWER, 'linearizable'],
   ['test/fixtures/lies/lost-update.mjs', FORGED, 'sent requests'],
   ['test/fixtures/lies/executed-twice.mjs', FORGED, 'sent requests'],
 ];
 const FRONT_RUN = 'test/fixtures/lies/front-run.mjs';
 const CHANGED_REPLIES_MIN = 20;
+const SEEDS_MAX = 20;
 
 describe('in the lab', () => {
   const play = (file: string) =>
@@ -66,8 +68,8 @@ describe('in the lab', () => {
 });
 
 describe('in the simulator', () => {
-  /** Runs seeds until one fails. */
-  async function simulate(file: string, protocol: ProtocolName, seeds: number) {
+  /** Runs seeds until one fails, or until the script has acted in `enough` of them. */
+  async function simulate(file: string, protocol: ProtocolName, enough: number) {
     const script = await compileScript(path.join(REPO_ROOT, file));
     const fixed = {
       ...NO_PLAN_OVERRIDES,
@@ -78,7 +80,7 @@ describe('in the simulator', () => {
     };
     const passed: SimRunResult[] = [];
     try {
-      for (let seed = 1; seed <= seeds; seed++)
+      for (let seed = 1; seed <= SEEDS_MAX && seedsWithEffect(script, passed) < enough; seed++)
         passed.push(await runScripted(seed, fixed, [script]));
     } catch (error) {
       if (!(error instanceof SimFailure)) throw error;
@@ -88,14 +90,14 @@ describe('in the simulator', () => {
   }
 
   test.for(LIES)('%s', async ([file, , checker]) => {
-    expect(await simulate(file, 'raft', 20)).toMatch(new RegExp(`^${checker}: `, 'u'));
-    expect(await simulate(file, 'tangaroa', 4)).toBe('held');
+    expect(await simulate(file, 'raft', SEEDS_MAX)).toMatch(new RegExp(`^${checker}: `, 'u'));
+    expect(await simulate(file, 'tangaroa', 2)).toBe('held');
   });
 
   test.for(['raft', 'tangaroa'] as const)(
     'a leader of %s may reorder its batches',
     async (protocol) => {
-      expect(await simulate(FRONT_RUN, protocol, 6)).toBe('held');
+      expect(await simulate(FRONT_RUN, protocol, 4)).toBe('held');
     },
   );
 });

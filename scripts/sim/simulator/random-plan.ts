@@ -114,7 +114,9 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
   const runsLibrary = !isRaft || count === 0 || hasScript;
   const bursts = runsLibrary && !fixed.without.includes('bursts');
   const clients = of('clients').between(1, 3);
-  const hasPrograms = runsLibrary && (maybe('programs') || fixed.watches);
+  // A script gets few seeds, and may lie only about values that expire.
+  const mustWatch = fixed.watches || (hasScript && maybe('watches beside a script'));
+  const hasPrograms = runsLibrary && (maybe('programs') || mustWatch);
   const programs = hasPrograms ? of('how many programs').between(1, 2) : 0;
   return {
     protocol: fixed.protocol,
@@ -181,9 +183,9 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
       !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
         ? randomEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
         : null,
-    expiry: maybe('expiry') || fixed.watches,
+    expiry: maybe('expiry') || mustWatch,
     watches:
-      (!isRaft || hasScript) && (hasPrograms || !bursts) && (maybe('watches') || fixed.watches)
+      (!isRaft || hasScript) && (hasPrograms || !bursts) && (maybe('watches') || mustWatch)
         ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
   };
