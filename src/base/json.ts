@@ -18,6 +18,9 @@ export function toJsonFields(value: unknown): JsonFields {
   return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
 }
 
+/** The start of a secret in hexadecimal or base64, without the header of its file. */
+const LIKE_A_SECRET = /^[\w+/-]{40}/u;
+
 /**
  * Parses a JSON text, which may have any white space around it.
  * @throws JsonError if the text is not JSON, or an object has the same field twice. For a text of several lines, the
@@ -33,6 +36,9 @@ export function parseJson(text: string): unknown {
   try {
     value = JSON.parse(trimmed);
   } catch (error) {
+    // The engine's error quotes the start of the text, so it must not be the cause either.
+    if (LIKE_A_SECRET.test(trimmed))
+      throw new JsonError('not JSON: it begins like a key or a hash');
     throw new JsonError(`not JSON: ${describeSyntaxError(trimmed, error as Error, lineOf)}`, {
       cause: error,
     });

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { JsonError, parseJson } from '../../src/base/json.ts';
@@ -51,6 +52,16 @@ describe('handwritten JSON', () => {
     expect(reasonOf('{"a":[1,2')).toBe('not JSON: it ends unexpectedly');
     expect(reasonOf('\n\n{"a":1\n "b":2}')).toMatch(/^not JSON: .*\(line 4/u);
     expect(reasonOf('{"a":\u001b[2J}')).not.toMatch(/\p{Cc}/u);
+  });
+
+  test.each([
+    ['hexadecimal', 'ab26df5e'.repeat(8)],
+    ['base64', `${'/ibfXkqXm7+'.repeat(4).slice(1)}=`],
+  ])('no error quotes the start of a secret in %s', (_, secret) => {
+    expect(() => parseJson(`${secret}\n`)).toThrow(JsonError);
+    expect(() => parseJson(`${secret}\n`)).toThrow(
+      expect.toSatisfy((error) => !inspect(error).includes(secret.slice(0, 6))),
+    );
   });
 
   test('the parsing time depends only on the length', () => {
