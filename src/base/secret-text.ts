@@ -57,7 +57,10 @@ export function holdsSecretKey(text: string): boolean {
   return hideSecretKeys(text) !== text;
 }
 
-/** Whether the text is 32 bytes in hexadecimal or base64. That may be a secret without its file, but also a hash. */
+/**
+ * Whether the text is 32 bytes in hexadecimal or base64. That may be a secret without its file, but also a hash. It may
+ * have quotes, because the environment files of Docker keep them.
+ */
 export function mayBeBareSecret(text: string): boolean {
-  return /^(?:(?:0x)?[0-9a-f]{64}(?:[0-9a-f]{16})?|[\w+/-]{43}=)$/iu.test(text.trim());
+  return /^["']?(?:(?:0x)?[0-9a-f]{64}(?:[0-9a-f]{16})?|[\w+/-]{43}=)["']?$/iu.test(text.trim());
 }

@@ -52,7 +52,8 @@ const FORMS: readonly ((text: string) => string)[] = [
   (text) => Buffer.from(text).toString('base64url'),
 ];
 const TEXTS = Object.values(FILES).flatMap((text) => FORMS.map((form) => form(text)));
-const BARE = [HEX, base64(SECRET), base64(HEX)];
+/** The environment files of Docker keep quotes. */
+const BARE = [HEX, base64(SECRET), base64(HEX), `"${HEX}"`, `'${base64(SECRET)}'`];
 
 /** The pieces of `text` that `output` repeats. Headers have no runs of this length. */
 function leaked(text: string, output: string): readonly string[] {
