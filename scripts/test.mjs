@@ -44,7 +44,7 @@ const UNIT_TESTS = [
   'etcd/machine',
   'client',
   'replica',
-  'monitoring/health',
+  'health',
   'layers',
 ]
   .map((folder) => `test/${folder}/`)

@@ -1,7 +1,7 @@
 /** The report of a node about itself. No other node confirms it. */
 import type { JsonFields } from '../base/json.ts';
 import type { NodeId } from '../consensus/model/ids.ts';
-import type { ClusterView, ClusterMembership } from '../monitoring/health/cluster-view.ts';
+import type { ClusterView, ClusterMembership } from '../health/cluster-view.ts';
 import { parseStatusReport, STATUS_OPCODE } from '../wire/report.ts';
 import { decodeReportedFields, type ReportedFields } from '../wire/reported-fields.ts';
 import { TangaroaError } from './errors.ts';

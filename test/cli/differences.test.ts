@@ -8,7 +8,7 @@ import { diffConfigurations } from '../../src/cli/output/changed-fields.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toHex } from '../../src/base/bytes.ts';
-import { describeConfigChanges } from '../../src/monitoring/health/configuration-changes.ts';
+import { describeConfigChanges } from '../../src/health/configuration-changes.ts';
 import { configurationWithVoters } from './status-fixtures.ts';
 
 const ALL = configurationWithVoters(['n1', 'n2', 'n3', 'n4', 'n5', 'n6']);

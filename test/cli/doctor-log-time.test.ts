@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { NodeUnderDiagnosis } from '../../src/cli/doctor/files.ts';
 import { judgeLogTime } from '../../src/cli/doctor/peers.ts';
-import { CONFIGURATION, NODES } from '../monitoring/health/reports.ts';
+import { CONFIGURATION, NODES } from '../health/reports.ts';
 
 test.each([
   ['one peer', 'tangaroa', ['node2'], 0],

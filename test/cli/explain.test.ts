@@ -8,7 +8,7 @@ import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
 import { FUZZ_TARGETS } from '../../scripts/fuzz/catalogue.ts';
 
-const files = ['src/cli', 'src/monitoring/health'].flatMap((folder) =>
+const files = ['src/cli', 'src/health'].flatMap((folder) =>
   readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.ts'))
     .map((file) => readFileSync(path.join(REPO_ROOT, folder, file), 'utf8')),

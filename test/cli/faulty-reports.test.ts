@@ -5,16 +5,10 @@ import { invocationOf } from '../../src/cli/invocation.ts';
 import { collectSuspicions } from '../../src/cli/output/suspicions.ts';
 import { statusJson, statusNotes } from '../../src/cli/output/status.ts';
 import { progressOfJoiningNodes } from '../../src/client/admin/joining.ts';
-import { describeNodeFaults } from '../../src/monitoring/health/cluster-view.ts';
-import { diagnoseRefusals } from '../../src/monitoring/health/refused.ts';
-import { diagnoseStall } from '../../src/monitoring/health/stalled.ts';
-import {
-  CONFIGURATION,
-  NODES,
-  reportOf,
-  viewOf,
-  type ReportOverrides,
-} from '../monitoring/health/reports.ts';
+import { describeNodeFaults } from '../../src/health/cluster-view.ts';
+import { diagnoseRefusals } from '../../src/health/refused.ts';
+import { diagnoseStall } from '../../src/health/stalled.ts';
+import { CONFIGURATION, NODES, reportOf, viewOf, type ReportOverrides } from '../health/reports.ts';
 
 const RUN = invocationOf('tangaroa');
 

@@ -16,7 +16,7 @@ import {
   statusTable,
 } from '../../src/cli/output/status.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
-import { describeConfigChanges } from '../../src/monitoring/health/configuration-changes.ts';
+import { describeConfigChanges } from '../../src/health/configuration-changes.ts';
 import type { ProtocolName } from '../../src/wire/protocol.ts';
 import { run } from './fake-world.ts';
 import { IDS, configurationWithVoters, report, unansweredReport } from './status-fixtures.ts';

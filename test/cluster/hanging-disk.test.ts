@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
-import type { ClusterOverview } from '../../src/monitoring/health/overview.ts';
+import type { ClusterOverview } from '../../src/health/overview.ts';
 import { skipWithout } from '../support/capabilities.ts';
 import { HangingDisks } from './hanging-disk.ts';
 

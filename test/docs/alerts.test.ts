@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
 import { REPO_ROOT } from '../../scripts/lib/repository.ts';
-import { CONTRADICTION, NODES } from '../monitoring/health/reports.ts';
+import { CONTRADICTION, NODES } from '../health/reports.ts';
 import { findTool } from '../../scripts/test/tools.mjs';
 import { scrape } from './scraped.ts';
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { FakeMonitoredNode } from '../monitoring/port/admin-port-fixture.ts';
-import { CONFIGURATION } from '../monitoring/health/reports.ts';
+import { CONFIGURATION } from '../health/reports.ts';
 import { scrape } from './scraped.ts';
 
 const read = (path: string): string =>
@@ -29,10 +29,7 @@ test('every metric has a value, and labels that Prometheus accepts', () => {
 });
 
 test('docs/monitoring.md lists every event', () => {
-  const source = readFileSync(
-    new URL('../../src/monitoring/health/events.ts', import.meta.url),
-    'utf8',
-  );
+  const source = readFileSync(new URL('../../src/health/events.ts', import.meta.url), 'utf8');
   const union = /type ClusterEventType =\s([^;]*);/u.exec(source)?.[1] ?? '';
   const events = [...union.matchAll(/'(\w+)'/gu)].map(([, name]) => name);
   const section = /## Events[\s\S]*?(?=\n## |$)/u.exec(page)?.[0] ?? '';

@@ -25,9 +25,6 @@ const MACHINE_API = ['api', 'error-result', 'custom-encoding', 'built-in-query',
 
 const CLIENT = [...MODEL, 'crypto', 'wire', 'key-value', ...MACHINE_API];
 
-/** What f+1 nodes confirm about their cluster. The client needs no other part of the monitoring. */
-const CLUSTER_VIEW = 'monitoring/health/cluster-view';
-
 const REPLICA = [
   ...CLIENT,
   ...RAFT_MODEL,
@@ -37,7 +34,7 @@ const REPLICA = [
   'machine',
 ];
 
-const HOST = [...REPLICA, 'client', CLUSTER_VIEW];
+const HOST = [...REPLICA, 'client', 'health'];
 
 /** The modules by their paths, without `src/`. A file belongs to the longest matching path. */
 export const MODULES: Readonly<Record<string, ModuleRule>> = {
@@ -63,12 +60,11 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     packages: ['@noble/ciphers', '@noble/ed25519', '@noble/hashes'],
   },
   wire: { imports: [...MODEL, ...RAFT_MODEL, 'consensus/core'], packages: [] },
-  [CLUSTER_VIEW]: { imports: [...MODEL, 'wire'], packages: [] },
-  client: { imports: [...CLIENT, CLUSTER_VIEW], packages: [] },
-  'monitoring/health': { imports: [...MODEL, 'wire', CLUSTER_VIEW], packages: [] },
+  health: { imports: [...MODEL, 'wire'], packages: [] },
+  client: { imports: [...CLIENT, 'health'], packages: [] },
   replica: { imports: REPLICA, packages: [] },
   // Runs in a browser. Besides types, it imports only texts.
-  'monitoring/dashboard': { imports: ['base', 'monitoring/health'], packages: [] },
+  'monitoring/dashboard': { imports: ['base', 'health'], packages: [] },
   'etcd/http2': { imports: ['base'], packages: [] },
   'etcd/api': {
     imports: [
@@ -93,7 +89,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   },
   backup: { imports: [...HOST, 'etcd/machine', 'replica', 'platform', 'storage'], packages: [] },
   'monitoring/port': {
-    imports: [...HOST, 'replica', 'monitoring/health', 'platform', 'storage', 'network'],
+    imports: [...HOST, 'replica', 'platform', 'storage', 'network'],
     packages: [],
   },
   'etcd/gateway': {
@@ -108,7 +104,6 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
       'etcd/api',
       'etcd/gateway',
       'replica',
-      'monitoring/health',
       'monitoring/port',
       'platform',
       'storage',
@@ -175,7 +170,6 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
     imports: [
       ...HOST,
       'replica',
-      'monitoring/health',
       'monitoring/port',
       'platform',
       'storage',

@@ -15,7 +15,7 @@ import {
 } from '../../consensus/model/configuration.ts';
 import { configurationOfEntry } from '../../consensus/model/entry.ts';
 import type { PublicKey } from '../../consensus/model/ids.ts';
-import { describeConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import { describeConfigChanges } from '../../health/configuration-changes.ts';
 import { clusterFingerprint } from '../../network/public-files.ts';
 import { makeDirectories } from '../../platform/make-directory.ts';
 import { deriveKeyPair } from '../../platform/native-crypto.ts';

@@ -5,7 +5,7 @@ import { formatList, shellQuote } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
-import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import { listConfigChanges } from '../../health/configuration-changes.ts';
 import { settingsKeptByRestore, type RestoredSettings } from '../../server/restore/restore-plan.ts';
 import type { RestoreSource } from '../../server/restore/restore-source.ts';
 import { CliError } from '../cli-error.ts';

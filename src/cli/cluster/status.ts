@@ -14,7 +14,7 @@ import {
   confirmedLeaderAndTerm,
   type ClusterView,
   type NodeHealth,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../../health/cluster-view.ts';
 import { compareClocks, type ClockDifference } from '../../replica/clocks.ts';
 import { faultModelOf, type ProtocolName } from '../../wire/protocol.ts';
 import type { StatusReport } from '../../wire/report.ts';

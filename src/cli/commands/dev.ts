@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { groupDigits, shellQuote } from '../../base/text.ts';
 import { DEFAULT_CLUSTER_DIRECTORY } from '../invocation.ts';
 import { quorumSize } from '../../consensus/model/quorum.ts';
-import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
+import { describeStateDifferences } from '../../health/divergence.ts';
 import { faultModelOf } from '../../wire/protocol.ts';
 import { CliError, interruptedError } from '../cli-error.ts';
 import {

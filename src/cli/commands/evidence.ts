@@ -3,7 +3,7 @@ import { shortHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
-import { describeEquivocation } from '../../monitoring/health/evidence.ts';
+import { describeEquivocation } from '../../health/evidence.ts';
 import { CliError } from '../cli-error.ts';
 import {
   VERIFICATION_FAILURES,

@@ -5,7 +5,7 @@ import { CLIENT_ERRORS } from '../../client/errors.ts';
 import { HANDSHAKE_REJECT_REASONS } from '../../consensus/model/handshake.ts';
 import { REFUSAL_REASONS } from '../../consensus/model/message.ts';
 import { RESULT_ERRORS } from '../../machine/error-result.ts';
-import { DIAGNOSIS_CODES } from '../../monitoring/health/diagnosis.ts';
+import { DIAGNOSIS_CODES } from '../../health/diagnosis.ts';
 import { LISTEN_ERRORS } from '../../network/address.ts';
 import { TLS_ERRORS } from '../../network/tls/credentials.ts';
 import { systemErrors } from '../../platform/error-code.ts';

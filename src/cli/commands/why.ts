@@ -4,8 +4,8 @@ import { Argument } from 'commander';
 import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
 import { groupDigits } from '../../base/text.ts';
 import { progressOfJoiningNodes } from '../../client/admin/joining.ts';
-import { diagnoseBacklog } from '../../monitoring/health/backlog.ts';
-import type { ClusterDiagnosis } from '../../monitoring/health/diagnosis.ts';
+import { diagnoseBacklog } from '../../health/backlog.ts';
+import type { ClusterDiagnosis } from '../../health/diagnosis.ts';
 import {
   confirmedCommitIndex,
   describeBrokenLinks,
@@ -14,18 +14,14 @@ import {
   confirmedLeaderAndTerm,
   highestConfirmedValue,
   type ClusterView,
-} from '../../monitoring/health/cluster-view.ts';
-import { describeStateDifferences } from '../../monitoring/health/divergence.ts';
-import { diagnoseLogClockSkew } from '../../monitoring/health/log-time.ts';
-import { describeEtcdOutage } from '../../monitoring/health/overview.ts';
-import { diagnoseRefusals } from '../../monitoring/health/refused.ts';
-import {
-  requestsExecutedBetween,
-  lastSlowLeader,
-  diagnoseSlowness,
-} from '../../monitoring/health/slow.ts';
-import { spaceUsageByPrefix, describeSpaceUsed } from '../../monitoring/health/space.ts';
-import { diagnoseStall } from '../../monitoring/health/stalled.ts';
+} from '../../health/cluster-view.ts';
+import { describeStateDifferences } from '../../health/divergence.ts';
+import { diagnoseLogClockSkew } from '../../health/log-time.ts';
+import { describeEtcdOutage } from '../../health/overview.ts';
+import { diagnoseRefusals } from '../../health/refused.ts';
+import { requestsExecutedBetween, lastSlowLeader, diagnoseSlowness } from '../../health/slow.ts';
+import { spaceUsageByPrefix, describeSpaceUsed } from '../../health/space.ts';
+import { diagnoseStall } from '../../health/stalled.ts';
 import { CliError } from '../cli-error.ts';
 import { cliHandlerWithClient, type CliSession } from '../cluster/session.ts';
 import { fetchClusterStatus } from '../cluster/status.ts';

@@ -23,7 +23,7 @@ import { certificateEndMs, TlsError, type TlsCredentials } from '../../network/t
 import type { NodeTlsSettings } from '../../network/tls/demultiplexer.ts';
 import { formatIsoDate, validityWarning, isCertificateValidAt } from '../../network/tls/expiry.ts';
 import { CLIENTS_UNCHECKED, openNodeTls, type NodeTlsOptions } from '../../network/tls/node-tls.ts';
-import { LOG_CLOCK_SKEW_ADVICE, describeLogClockSkew } from '../../monitoring/health/log-time.ts';
+import { LOG_CLOCK_SKEW_ADVICE, describeLogClockSkew } from '../../health/log-time.ts';
 import { faultFinding, okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
 export interface NodeUnderDiagnosis extends NodeKeysAndGenesis {

@@ -4,7 +4,7 @@
  */
 import type { ChangeStep } from '../../client/admin/reconfigurer.ts';
 import type { Joining } from '../../client/admin/joining.ts';
-import { describeConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import { describeConfigChanges } from '../../health/configuration-changes.ts';
 import type { CliContext } from '../command.ts';
 import type { ConfigurationList } from '../cluster/members.ts';
 import type { JsonFlags } from '../flags.ts';

@@ -2,7 +2,7 @@
 import type { Invocation } from '../../base/hint.ts';
 import { permittedPrefixes } from '../../base/role.ts';
 import { formatList } from '../../base/text.ts';
-import type { ClusterView } from '../../monitoring/health/cluster-view.ts';
+import type { ClusterView } from '../../health/cluster-view.ts';
 import { mayCompact, mayUseLease } from '../../etcd/machine/permission.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { missingCompactorWarnings } from './remaining-access.ts';

@@ -10,7 +10,7 @@ import { hashHeader, type EntryHeader } from '../../consensus/model/header.ts';
 import { positionsInStatement, type EvidenceKind } from '../../consensus/model/evidence.ts';
 import type { ConflictingStatement } from '../../consensus/model/equivocation.ts';
 import type { Position } from '../../consensus/model/position.ts';
-import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../monitoring/health/evidence.ts';
+import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
 import { pluralize, joinLines, wrapText } from './text.ts';
 import type { TextStyler } from './style.ts';

@@ -2,7 +2,7 @@
 import { shortHex } from '../../base/bytes.ts';
 import { limits } from '../../base/limits.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
-import { describeEquivocation } from '../../monitoring/health/evidence.ts';
+import { describeEquivocation } from '../../health/evidence.ts';
 import type { ClusterEvidence } from '../cluster/evidence.ts';
 import { toJson } from './encode.ts';
 import { heldEvidenceJson } from './evidence.ts';

@@ -8,7 +8,7 @@ import {
   describeExhaustedTolerance,
   describeNodeFaults,
   evidenceAgainst,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../../health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import {
   formatHealth,

@@ -1,7 +1,7 @@
 /** Collects unproven claims that nodes make about each other. A claim may be mistaken or deliberately false. */
 import { maxOf, minOf } from '../../base/collections.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
-import { hasLiveLink, isConfirmedByEnoughNodes } from '../../monitoring/health/cluster-view.ts';
+import { hasLiveLink, isConfirmedByEnoughNodes } from '../../health/cluster-view.ts';
 import type { ClusterStatus, NodeStatusRow } from '../cluster/status.ts';
 import type { JsonObject } from './encode.ts';
 

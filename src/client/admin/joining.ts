@@ -4,7 +4,7 @@ import { limits } from '../../base/limits.ts';
 import { joiningMembers } from '../../consensus/model/change.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { isQuorum } from '../../consensus/model/quorum.ts';
-import { highestConfirmedValue, type ClusterView } from '../../monitoring/health/cluster-view.ts';
+import { highestConfirmedValue, type ClusterView } from '../../health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { STATUS_TIMEOUT_MS } from '../status.ts';
 

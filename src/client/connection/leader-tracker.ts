@@ -9,10 +9,7 @@ import { reportBug } from '../../base/bug.ts';
 import { minOf } from '../../base/collections.ts';
 import { compareEpochTerm, type NodeId, type Term } from '../../consensus/model/ids.ts';
 import { highestValueOfQuorum } from '../../consensus/model/quorum.ts';
-import {
-  confirmedLeaderAndTerm,
-  type LeaderAndTerm,
-} from '../../monitoring/health/cluster-view.ts';
+import { confirmedLeaderAndTerm, type LeaderAndTerm } from '../../health/cluster-view.ts';
 import { parseStatusReport, type StatusReport } from '../../wire/report.ts';
 import { TangaroaError } from '../errors.ts';
 import type { ClientLink } from './link.ts';

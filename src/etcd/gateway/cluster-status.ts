@@ -12,7 +12,7 @@ import {
   confirmedLeaderAndTerm,
   highestConfirmedValue,
   type ClusterView,
-} from '../../monitoring/health/cluster-view.ts';
+} from '../../health/cluster-view.ts';
 
 /** How long a status is cached, because each node builds a new report for each query. */
 const KEPT_MS = 1_000;

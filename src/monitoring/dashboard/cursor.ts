@@ -3,7 +3,7 @@
  * it.
  */
 import { groupDigits } from '../../base/text.ts';
-import type { PerformanceSample } from '../health/history.ts';
+import type { PerformanceSample } from '../../health/history.ts';
 import { elementById } from './elements.ts';
 import { formatTimeOfDay, positionOnAxis, type TimeAxis } from './time-axis.ts';
 

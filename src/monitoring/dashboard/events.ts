@@ -1,6 +1,6 @@
 /** The latest events, and the clients that may send requests. */
-import type { NumberedClusterEvent } from '../health/events.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import type { NumberedClusterEvent } from '../../health/events.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 import { htmlElement } from './elements.ts';
 import { formatTimeOfDay } from './time-axis.ts';
 

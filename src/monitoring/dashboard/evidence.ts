@@ -1,5 +1,5 @@
 /** Evidence, explained for readers who see it for the first time (docs/operations.md). */
-import type { EvidenceOverview, ClusterOverview } from '../health/overview.ts';
+import type { EvidenceOverview, ClusterOverview } from '../../health/overview.ts';
 import { htmlElement } from './elements.ts';
 
 const SHOWN_PER_CULPRIT = 3;

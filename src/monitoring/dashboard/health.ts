@@ -1,6 +1,6 @@
 /** Summarizes the health of the cluster in a headline and a few sentences. */
 import { formatList, formatUsedSpace, isSpaceNearlyFull } from '../../base/text.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 
 export type HealthLevel = 'well' | 'worn' | 'lost';
 

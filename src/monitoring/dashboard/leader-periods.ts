@@ -1,6 +1,6 @@
 /** Derives from the recorded events which node was the leader in each period. */
-import type { NumberedClusterEvent } from '../health/events.ts';
-import type { PerformanceSample } from '../health/history.ts';
+import type { NumberedClusterEvent } from '../../health/events.ts';
+import type { PerformanceSample } from '../../health/history.ts';
 import type { TimeAxis } from './time-axis.ts';
 
 export interface DashboardHistory {

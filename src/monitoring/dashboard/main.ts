@@ -2,7 +2,7 @@
  * The dashboard's script. It polls its node every two seconds, or less often in a hidden tab, and renders the answer.
  */
 import { groupDigits, formatBytes } from '../../base/text.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 import { updatePlotCursor, installPlotCursor } from './cursor.ts';
 import { htmlElement, elementById, renderIfChanged } from './elements.ts';
 import { renderEvidence } from './evidence.ts';

@@ -1,7 +1,7 @@
 /** The table of the cluster's nodes, and the row of markers for its voters. */
 import { maxOf } from '../../base/collections.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
-import type { MemberOverview, ClusterOverview } from '../health/overview.ts';
+import type { MemberOverview, ClusterOverview } from '../../health/overview.ts';
 import { htmlElement } from './elements.ts';
 
 const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as const;

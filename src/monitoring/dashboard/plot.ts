@@ -1,7 +1,7 @@
 /** A plot over time: lines that stretch with the page, and a labelled scale. */
 import { maxOf } from '../../base/collections.ts';
 import { groupDigits } from '../../base/text.ts';
-import type { PerformanceSample } from '../health/history.ts';
+import type { PerformanceSample } from '../../health/history.ts';
 import { htmlElement, svgElement } from './elements.ts';
 import { positionOnAxis, type TimeAxis } from './time-axis.ts';
 

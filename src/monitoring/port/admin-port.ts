@@ -6,7 +6,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { limits } from '../../base/limits.ts';
 import { errorText } from '../../base/text.ts';
-import type { ClusterOverview } from '../health/overview.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 import type { Logger } from '../../replica/ports.ts';
 import {
   formatAddress,

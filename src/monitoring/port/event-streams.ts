@@ -6,7 +6,7 @@ import type { ServerResponse } from 'node:http';
 import { limits } from '../../base/limits.ts';
 import { SharedBudget } from '../../base/shared-budget.ts';
 import { sourceAddressOf } from '../../network/address.ts';
-import type { ClusterEvent, NumberedClusterEvent } from '../health/events.ts';
+import type { ClusterEvent, NumberedClusterEvent } from '../../health/events.ts';
 import { SECURITY_HEADERS } from './guard.ts';
 
 /** The interval of keep-alive comments, through which both ends detect a broken connection. */

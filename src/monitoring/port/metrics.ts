@@ -1,5 +1,5 @@
 /** The metrics for Prometheus, read from the node at each scrape. Each metric's help text is its documentation. */
-import type { ClusterOverview } from '../health/overview.ts';
+import type { ClusterOverview } from '../../health/overview.ts';
 import { HISTOGRAM_BUCKETS_MS } from '../../base/durations.ts';
 import { SLOW_LEADER_CAUSES } from '../../consensus/model/slowness.ts';
 import type { ReportCounters, StatusReport } from '../../wire/report.ts';

@@ -2,16 +2,16 @@
  * Polls a node's report twice a second, and caches the result. So requests to the admin port cause no work for the node
  * itself.
  */
-import { PerformanceHistory } from '../health/history.ts';
+import { PerformanceHistory } from '../../health/history.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
-import { listConfigChanges } from '../health/configuration-changes.ts';
-import { clusterEventsBetween } from '../health/events.ts';
-import { buildOverview, type ClusterOverview } from '../health/overview.ts';
+import { listConfigChanges } from '../../health/configuration-changes.ts';
+import { clusterEventsBetween } from '../../health/events.ts';
+import { buildOverview, type ClusterOverview } from '../../health/overview.ts';
 import {
   clusterViewFromOneNode,
   type ClusterView,
   type ClusterMembership,
-} from '../health/cluster-view.ts';
+} from '../../health/cluster-view.ts';
 import type { StatusReport } from '../../wire/report.ts';
 import { ServerSentEventHub } from './event-streams.ts';
 import type { MetricsInput } from './metrics.ts';

@@ -13,7 +13,7 @@ import {
   type Configuration,
 } from '../../consensus/model/configuration.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
-import { listConfigChanges } from '../../monitoring/health/configuration-changes.ts';
+import { listConfigChanges } from '../../health/configuration-changes.ts';
 import {
   nodeTlsFiles,
   ROOT_CERTIFICATE_FILE,

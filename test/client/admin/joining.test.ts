@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isTargetReady, progressOfJoiningNodes } from '../../../src/client/admin/joining.ts';
-import { CONFIGURATION, NODES, viewOf } from '../../monitoring/health/reports.ts';
+import { CONFIGURATION, NODES, viewOf } from '../../health/reports.ts';
 
 const OLD = 2 ** 32;
 

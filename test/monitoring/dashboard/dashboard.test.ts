@@ -10,7 +10,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { BROWSER_FLAGS, findBrowser } from '../../docs/browser.ts';
-import { CONFIGURATION, CONTRADICTION } from '../health/reports.ts';
+import { CONFIGURATION, CONTRADICTION } from '../../health/reports.ts';
 import { AdminPortFixture } from '../port/admin-port-fixture.ts';
 
 const browser = findBrowser();

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { describeHealth, healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
-import { buildOverview, type ClusterOverview } from '../../../src/monitoring/health/overview.ts';
-import { CONTRADICTION, viewOf, type ReportOverrides } from '../health/reports.ts';
+import { buildOverview, type ClusterOverview } from '../../../src/health/overview.ts';
+import { CONTRADICTION, viewOf, type ReportOverrides } from '../../health/reports.ts';
 
 /** The overview that node1 builds from its own report. */
 function overviewOf(overrides: ReportOverrides = {}): ClusterOverview {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { findLeaderPeriods } from '../../../src/monitoring/dashboard/leader-periods.ts';
-import type { NumberedClusterEvent } from '../../../src/monitoring/health/events.ts';
+import type { NumberedClusterEvent } from '../../../src/health/events.ts';
 
 test('for the time when the node was down, no leader and no failure is shown', () => {
   const event = (

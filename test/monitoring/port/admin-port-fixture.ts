@@ -6,8 +6,8 @@ import { NodeMetrics, summarizeMetrics } from '../../../src/replica/node-metrics
 import { AdminPort } from '../../../src/monitoring/port/admin-port.ts';
 import type { MonitoredNode } from '../../../src/monitoring/port/node-monitor.ts';
 import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { clusterViewFromOneNode } from '../../../src/monitoring/health/cluster-view.ts';
-import { buildOverview, type ClusterOverview } from '../../../src/monitoring/health/overview.ts';
+import { clusterViewFromOneNode } from '../../../src/health/cluster-view.ts';
+import { buildOverview, type ClusterOverview } from '../../../src/health/overview.ts';
 import { faultModelOf } from '../../../src/wire/protocol.ts';
 import {
   parseStatusReport,
@@ -15,7 +15,7 @@ import {
   type StatusReport,
   type SnapshotStatus,
 } from '../../../src/wire/report.ts';
-import { CONFIGURATION, reportOf, type ReportOverrides } from '../health/reports.ts';
+import { CONFIGURATION, reportOf, type ReportOverrides } from '../../health/reports.ts';
 
 export const NAMES = { cluster: 'dev', protocol: 'tangaroa' } as const;
 

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { expect, test } from 'vitest';
 import { DASHBOARD_HTML } from '../../../src/monitoring/port/document.ts';
 import { limits } from '../../../src/base/limits.ts';
-import type { ClusterOverview } from '../../../src/monitoring/health/overview.ts';
+import type { ClusterOverview } from '../../../src/health/overview.ts';
 import { once, until } from '../../support/wait.ts';
 import { AdminPortFixture } from './admin-port-fixture.ts';
 

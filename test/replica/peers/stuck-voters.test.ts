@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { tickIntervalMs } from '../../../src/consensus/model/configuration.ts';
 import { ZERO_HASH, type LogIndex, type NodeId } from '../../../src/consensus/model/ids.ts';
 import { StuckVoterDetector } from '../../../src/replica/peers/stuck-voters.ts';
-import { CONFIGURATION, NODES } from '../../monitoring/health/reports.ts';
+import { CONFIGURATION, NODES } from '../../health/reports.ts';
 
 const [SELF, SECOND, THIRD, LAST] = NODES as [NodeId, NodeId, NodeId, NodeId];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeUpgradeDeadlines } from '../../../src/monitoring/health/upgrade.ts';
+import { describeUpgradeDeadlines } from '../../src/health/upgrade.ts';
 import { NODES, viewOf } from './reports.ts';
 
 const clockMs = Date.parse('2026-03-01T09:00:00Z');

@@ -1,6 +1,6 @@
 /** A9: warns of the time from which a write stops the nodes of releases before 0.6.0. */
-import { formatAge, formatUtcTime } from '../../base/text.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import { formatAge, formatUtcTime } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
 import { hasRecentContact, highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 
 /** The time by which f+1 nodes will have stopped waiting for this node; Infinity if fewer report it as outdated. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { limits } from '../../../src/base/limits.ts';
-import { PerformanceHistory } from '../../../src/monitoring/health/history.ts';
-import { NodeMetrics, summarizeMetrics } from '../../../src/replica/node-metrics.ts';
+import { limits } from '../../src/base/limits.ts';
+import { PerformanceHistory } from '../../src/health/history.ts';
+import { NodeMetrics, summarizeMetrics } from '../../src/replica/node-metrics.ts';
 
 const metrics = new NodeMetrics();
 const at = (clockMs: number) => ({ clockMs, ...summarizeMetrics(metrics, 0) });

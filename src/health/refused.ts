@@ -1,10 +1,10 @@
 /** Explains why nodes refuse a client's requests. C3: each refusal comes from a single node, with a reason. */
-import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
-import { wildcardWarning } from '../../base/prefix.ts';
-import { permittedPrefixes } from '../../base/role.ts';
-import { formatAge, groupDigits } from '../../base/text.ts';
-import type { ClientRecord } from '../../consensus/model/configuration.ts';
-import type { RefusalSummary } from '../../wire/report.ts';
+import { DEFAULT_INVOCATION, type Invocation } from '../base/hint.ts';
+import { wildcardWarning } from '../base/prefix.ts';
+import { permittedPrefixes } from '../base/role.ts';
+import { formatAge, groupDigits } from '../base/text.ts';
+import type { ClientRecord } from '../consensus/model/configuration.ts';
+import type { RefusalSummary } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 import { spaceUsageByPrefix, describeSpaceUsed, diagnoseNoSpace } from './space.ts';

@@ -5,12 +5,12 @@ import {
   DurationHistogram,
   meanMs,
   quantileMs,
-} from '../../../src/base/durations.ts';
+} from '../../src/base/durations.ts';
 import {
   lastSlowLeader,
   diagnoseSlowness,
   requestsExecutedBetween,
-} from '../../../src/monitoring/health/slow.ts';
+} from '../../src/health/slow.ts';
 import { viewOf, type ReportOverrides } from './reports.ts';
 
 interface Pace {

@@ -5,9 +5,9 @@ import {
   nodeHealth,
   confirmedLeaderAndTerm,
   remainingFaultTolerance,
-} from '../../../src/monitoring/health/cluster-view.ts';
-import { findDivergedNodes } from '../../../src/monitoring/health/divergence.ts';
-import { diagnoseRefusals } from '../../../src/monitoring/health/refused.ts';
+} from '../../src/health/cluster-view.ts';
+import { findDivergedNodes } from '../../src/health/divergence.ts';
+import { diagnoseRefusals } from '../../src/health/refused.ts';
 import { CONFIGURATION, viewOf, NODES, type ReportOverrides } from './reports.ts';
 
 const [, node2, node3, node4] = NODES as [

@@ -1,9 +1,9 @@
 /** Explains why requests take long: which nodes spent the time between two views, and on what. */
-import { histogramDelta, meanMs, sampleCount, type HistogramCounts } from '../../base/durations.ts';
-import { groupDigits, formatList } from '../../base/text.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
-import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import { describeSlowLeader } from '../../consensus/model/slowness.ts';
+import { histogramDelta, meanMs, sampleCount, type HistogramCounts } from '../base/durations.ts';
+import { groupDigits, formatList } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { isBlockingSet } from '../consensus/model/quorum.ts';
+import { describeSlowLeader } from '../consensus/model/slowness.ts';
 import type { ClusterDiagnosis, DIAGNOSIS_CODES } from './diagnosis.ts';
 import {
   describeNodeFaults,

@@ -1,7 +1,7 @@
 /** Describes evidence in a sentence. */
-import { groupDigits } from '../../base/text.ts';
-import type { EvidenceKind } from '../../consensus/model/evidence.ts';
-import type { EvidenceSummary } from '../../wire/report.ts';
+import { groupDigits } from '../base/text.ts';
+import type { EvidenceKind } from '../consensus/model/evidence.ts';
+import type { EvidenceSummary } from '../wire/report.ts';
 
 export const EVIDENCE_KIND_NAMES: Readonly<Record<EvidenceKind, string>> = {
   'append-entries': 'AppendEntries',

@@ -1,7 +1,7 @@
 /** A11: which version of the state machine is in force, which ones the nodes have, and which may be deleted. */
-import { formatList } from '../../base/text.ts';
-import { machineVersionOf } from '../../consensus/model/configuration.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
+import { formatList } from '../base/text.ts';
+import { machineVersionOf } from '../consensus/model/configuration.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
 import { reportedMachineVersions, type ClusterView } from './cluster-view.ts';
 
 /** A faulty node may report hundreds of versions. The note names those that most nodes have. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { DEFAULT_INVOCATION } from '../../../src/base/hint.ts';
-import type { ClientId } from '../../../src/consensus/model/ids.ts';
-import { diagnoseBacklog } from '../../../src/monitoring/health/backlog.ts';
-import { ExecutionShares } from '../../../src/replica/clients/execution-shares.ts';
+import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
+import type { ClientId } from '../../src/consensus/model/ids.ts';
+import { diagnoseBacklog } from '../../src/health/backlog.ts';
+import { ExecutionShares } from '../../src/replica/clients/execution-shares.ts';
 import { CONFIGURATION, NODES, viewOf } from './reports.ts';
 
 const [reader, writer, admin] = CONFIGURATION.clients.map(({ id }) => id) as [

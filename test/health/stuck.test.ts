@@ -1,11 +1,8 @@
 /** Nodes that answer, but cannot help a quorum. */
 import { expect, test } from 'vitest';
-import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import {
-  nodeHealth,
-  remainingFaultTolerance,
-} from '../../../src/monitoring/health/cluster-view.ts';
-import { diagnoseStall } from '../../../src/monitoring/health/stalled.ts';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { nodeHealth, remainingFaultTolerance } from '../../src/health/cluster-view.ts';
+import { diagnoseStall } from '../../src/health/stalled.ts';
 import { viewOf } from './reports.ts';
 
 const HANGS = { rest: { diskStall: { database: 'log', forMs: 12_000 } } };

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import { clusterEventsBetween } from '../../../src/monitoring/health/events.ts';
-import { NodeMonitor } from '../../../src/monitoring/port/node-monitor.ts';
-import { FakeMonitoredNode, NAMES } from '../port/admin-port-fixture.ts';
+import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
+import { clusterEventsBetween } from '../../src/health/events.ts';
+import { NodeMonitor } from '../../src/monitoring/port/node-monitor.ts';
+import { FakeMonitoredNode, NAMES } from '../monitoring/port/admin-port-fixture.ts';
 import { CONTRADICTION } from './reports.ts';
-import { healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
+import { healthHeadline } from '../../src/monitoring/dashboard/health.ts';
 
 test('an outage is reported when it begins and when it ends', () => {
   const node = new FakeMonitoredNode();

@@ -3,19 +3,19 @@
  * if f+1 voters agree on it. If fewer than f+1 nodes answered, all of them must agree. Claims about terms and
  * signatures count only within one epoch.
  */
-import { minOf } from '../../base/collections.ts';
-import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
-import { limits } from '../../base/limits.ts';
-import { formatAge, describeNetworkError } from '../../base/text.ts';
-import type { Configuration } from '../../consensus/model/configuration.ts';
-import type { Epoch, NodeId } from '../../consensus/model/ids.ts';
+import { minOf } from '../base/collections.ts';
+import { DEFAULT_INVOCATION, type Invocation } from '../base/hint.ts';
+import { limits } from '../base/limits.ts';
+import { formatAge, describeNetworkError } from '../base/text.ts';
+import type { Configuration } from '../consensus/model/configuration.ts';
+import type { Epoch, NodeId } from '../consensus/model/ids.ts';
 import {
   blockingSetSize,
   crashOnlyFaultModel,
   quorumSize,
   type FaultModel,
-} from '../../consensus/model/quorum.ts';
-import type { LinkStatus, StatusReport } from '../../wire/report.ts';
+} from '../consensus/model/quorum.ts';
+import type { LinkStatus, StatusReport } from '../wire/report.ts';
 
 /** The nodes of a cluster, and how many may be faulty. */
 export interface ClusterMembership {

@@ -2,7 +2,7 @@
  * N1: detects that the log's time, the timestamp of its entries, is ahead of the nodes' clocks. The log's time never
  * goes back, so if wrong clocks are corrected, it stands still until they have caught up.
  */
-import { formatAge, formatUtcTime } from '../../base/text.ts';
+import { formatAge, formatUtcTime } from '../base/text.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 

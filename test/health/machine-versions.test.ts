@@ -1,7 +1,7 @@
 /** A11: tests the note of `status` about the versions of the state machine. */
 import { expect, test } from 'vitest';
-import { machineVersionField } from '../../../src/consensus/model/configuration.ts';
-import { describeMachineVersions } from '../../../src/monitoring/health/machine-versions.ts';
+import { machineVersionField } from '../../src/consensus/model/configuration.ts';
+import { describeMachineVersions } from '../../src/health/machine-versions.ts';
 import { CONFIGURATION, NODES, viewOf, type ReportOverrides } from './reports.ts';
 
 const has = (machineVersions: unknown, oldestMachineVersion = 1): ReportOverrides => ({

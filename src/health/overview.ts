@@ -1,16 +1,11 @@
 /** Everything that one node knows about its cluster, for programs and for the dashboard. Every number is below 2^53. */
-import { toHex } from '../../base/bytes.ts';
-import { groupDigits } from '../../base/text.ts';
-import { memberStatusOf, type MemberStatus } from '../../consensus/model/configuration.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
-import { highestValueOfBlockingSet } from '../../consensus/model/quorum.ts';
-import type { ProtocolName } from '../../wire/protocol.ts';
-import type {
-  DiskUsage,
-  EvidenceSummary,
-  StatusReport,
-  SnapshotStatus,
-} from '../../wire/report.ts';
+import { toHex } from '../base/bytes.ts';
+import { groupDigits } from '../base/text.ts';
+import { memberStatusOf, type MemberStatus } from '../consensus/model/configuration.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { highestValueOfBlockingSet } from '../consensus/model/quorum.ts';
+import type { ProtocolName } from '../wire/protocol.ts';
+import type { DiskUsage, EvidenceSummary, StatusReport, SnapshotStatus } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import {
   evidenceAgainstCurrentKeys,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diagnoseStall } from '../../../src/monitoring/health/stalled.ts';
+import { diagnoseStall } from '../../src/health/stalled.ts';
 import { viewOf, type ReportOverrides } from './reports.ts';
 
 const REFUSED = { forMs: 41_300, reason: 'connect ECONNREFUSED 127.0.0.1:7103' };

@@ -1,8 +1,8 @@
 /** Finds and describes nodes that report different states after the same entry. */
-import { maxOf } from '../../base/collections.ts';
-import { groupDigits, formatList, stateDivergenceCauses } from '../../base/text.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
-import { blockingSetSize } from '../../consensus/model/quorum.ts';
+import { maxOf } from '../base/collections.ts';
+import { groupDigits, formatList, stateDivergenceCauses } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { blockingSetSize } from '../consensus/model/quorum.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /** Nodes that report the same state after the same entry. */

@@ -2,10 +2,10 @@
  * Explains why nothing is committed, by naming the missing signatures and their causes. Also explains why clients
  * accept no answers.
  */
-import { groupDigits, formatList } from '../../base/text.ts';
-import type { NodeId } from '../../consensus/model/ids.ts';
-import { isBlockingSet } from '../../consensus/model/quorum.ts';
-import type { StatusReport } from '../../wire/report.ts';
+import { groupDigits, formatList } from '../base/text.ts';
+import type { NodeId } from '../consensus/model/ids.ts';
+import { isBlockingSet } from '../consensus/model/quorum.ts';
+import type { StatusReport } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import {
   confirmedCommitIndex,

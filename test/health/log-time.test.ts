@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { diagnoseLogClockSkew } from '../../../src/monitoring/health/log-time.ts';
+import { diagnoseLogClockSkew } from '../../src/health/log-time.ts';
 import { NODES, viewOf } from './reports.ts';
 
 const clockMs = Date.parse('2026-03-01T09:00:00Z');

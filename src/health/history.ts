@@ -1,7 +1,7 @@
 /** A node's recent throughput and latency, second by second, for the dashboard. Prometheus covers longer periods. */
-import { histogramDelta, quantileMs } from '../../base/durations.ts';
-import { limits } from '../../base/limits.ts';
-import type { StatusReport } from '../../wire/report.ts';
+import { histogramDelta, quantileMs } from '../base/durations.ts';
+import { limits } from '../base/limits.ts';
+import type { StatusReport } from '../wire/report.ts';
 
 /** The measurements of the second that ended at `timeMs`. Latencies are null if nothing was executed. */
 export interface PerformanceSample {

@@ -1,15 +1,15 @@
 /** Describes the differences between two configurations, for the command line and the dashboard. */
-import { equalBytes, shortHex, toHex } from '../../base/bytes.ts';
-import { formatAge, formatExactSize, formatList } from '../../base/text.ts';
-import { joiningMembers, nextVotingKey } from '../../consensus/model/change.ts';
+import { equalBytes, shortHex, toHex } from '../base/bytes.ts';
+import { formatAge, formatExactSize, formatList } from '../base/text.ts';
+import { joiningMembers, nextVotingKey } from '../consensus/model/change.ts';
 import {
   changedParameters,
   machineVersionOf,
   memberOf,
   findPromotedStandby,
   type Configuration,
-} from '../../consensus/model/configuration.ts';
-import { faultsTolerated } from '../../consensus/model/quorum.ts';
+} from '../consensus/model/configuration.ts';
+import { faultsTolerated } from '../consensus/model/quorum.ts';
 
 export function describeVoters({ voters }: Configuration): string {
   const verb = voters.length === 1 ? 'votes' : 'vote';

@@ -1,5 +1,5 @@
 /** Derives events by comparing two successive views of a cluster, so that each change is reported once. */
-import { groupDigits } from '../../base/text.ts';
+import { groupDigits } from '../base/text.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import type { ClusterOverview, MemberOverview } from './overview.ts';
 

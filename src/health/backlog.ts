@@ -1,8 +1,8 @@
 /** Explains that requests wait behind committed entries that are not executed yet, and whose commands take the time. */
-import type { Invocation } from '../../base/hint.ts';
-import { formatList, groupDigits, shellQuote } from '../../base/text.ts';
+import type { Invocation } from '../base/hint.ts';
+import { formatList, groupDigits, shellQuote } from '../base/text.ts';
 import { confirmedLeaderAndTerm, highestConfirmedValue, type ClusterView } from './cluster-view.ts';
-import type { StatusReport } from '../../wire/report.ts';
+import type { StatusReport } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 
 /** Under ordinary load, nodes execute their waiting entries much sooner than this. */

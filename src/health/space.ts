@@ -1,13 +1,8 @@
 /** Q1: how much space is used under each limited prefix. */
-import type { Invocation } from '../../base/hint.ts';
-import { limits } from '../../base/limits.ts';
-import {
-  shellQuote,
-  formatExactSize,
-  formatUsedSpace,
-  isSpaceNearlyFull,
-} from '../../base/text.ts';
-import { isSpaceLimitFull, type SpaceLimit } from '../../base/space-limit.ts';
+import type { Invocation } from '../base/hint.ts';
+import { limits } from '../base/limits.ts';
+import { shellQuote, formatExactSize, formatUsedSpace, isSpaceNearlyFull } from '../base/text.ts';
+import { isSpaceLimitFull, type SpaceLimit } from '../base/space-limit.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
 

@@ -3,11 +3,11 @@ import {
   DEFAULT_PARAMETERS,
   GENESIS_DEFAULTS,
   type Configuration,
-} from '../../../src/consensus/model/configuration.ts';
-import type { ClientId, Epoch, NodeId } from '../../../src/consensus/model/ids.ts';
-import type { ClusterView } from '../../../src/monitoring/health/cluster-view.ts';
-import { faultModelOf, type ProtocolName } from '../../../src/wire/protocol.ts';
-import { parseStatusReport } from '../../../src/wire/report.ts';
+} from '../../src/consensus/model/configuration.ts';
+import type { ClientId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
+import type { ClusterView } from '../../src/health/cluster-view.ts';
+import { faultModelOf, type ProtocolName } from '../../src/wire/protocol.ts';
+import { parseStatusReport } from '../../src/wire/report.ts';
 
 export const NODES = ['node1', 'node2', 'node3', 'node4'] as NodeId[];
 
