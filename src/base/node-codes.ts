@@ -22,6 +22,9 @@ export const NEWEST_KEY_VALUE_FORMAT_VERSION = 2;
 /** Custom state machines. The etcd service is one, and its own codes follow this byte. */
 export const CUSTOM_MACHINE_OPCODES = { command: 7, query: 8 } as const;
 
+/** The name by which a data directory identifies the etcd state machine and its record format. */
+export const ETCD_FORMAT_NAME = 'etcd-1';
+
 /** What the node handles itself. Codes below 16 belong to state machines. */
 export const NODE_OPCODES = {
   /** C2: returns the sequence numbers of the client's session. */

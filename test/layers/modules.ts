@@ -80,7 +80,7 @@ export const MODULES: Readonly<Record<string, ModuleRule>> = {
   },
   platform: { imports: [...REPLICA, 'replica'], packages: ['pino', 'sodium-native'] },
   storage: {
-    imports: [...HOST, 'etcd/machine', 'replica', 'platform'],
+    imports: [...HOST, 'replica', 'platform'],
     packages: ['classic-level', 'memory-level'],
   },
   network: {

@@ -3,6 +3,7 @@
  * time, so servers of different releases can run together (W7). It validates every command of a client.
  */
 import { joinBytes, utf8 } from '../../base/bytes.ts';
+import { ETCD_FORMAT_NAME } from '../../base/node-codes.ts';
 import { Rejected } from '../../machine/api.ts';
 import { encodeError } from '../../machine/error-result.ts';
 import {
@@ -57,7 +58,6 @@ import {
 import {
   revisionCountersKeyWriter,
   INITIAL_REVISION_COUNTERS,
-  ETCD_FORMAT_NAME,
   findEtcdRecord,
   LEASE_RECORD,
   TRANSACTION_PIECE_RECORD,

@@ -33,9 +33,6 @@ import {
   type WriteId,
 } from './write.ts';
 
-/** The name by which a data directory identifies the etcd state machine and its record format. */
-export const ETCD_FORMAT_NAME = 'etcd-1';
-
 export const RECORD_PREFIX = {
   state: 0x73,
   key: 0x6b,
