@@ -7,6 +7,7 @@ import { REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { SUSPECT_REASONS } from '../../src/consensus/model/statement.ts';
 import { run } from './fake-world.ts';
 import { FUZZ_TARGETS } from '../../scripts/fuzz/catalogue.ts';
+import { DEFENCE_NAMES } from '../../scripts/mutants/defences.ts';
 
 const files = ['src/cli', 'src/health'].flatMap((folder) =>
   readdirSync(path.join(REPO_ROOT, folder), { recursive: true, encoding: 'utf8' })
@@ -71,6 +72,7 @@ test("explain knows every code in nodes' logs, and every one that a page names",
     'not-equal',
     'not-applied',
     ...FUZZ_TARGETS.map(({ name }) => name),
+    ...DEFENCE_NAMES,
   ];
   const left = named
     .map(([, word = '']) => word)
