@@ -68,7 +68,7 @@ describe('client', () => {
     const added = await stage.run('client', 'add', stage.path('shop.json'), '--role', 'reader');
     expect(added.out).toBe('epoch 1: client shop is reader\n');
     expect(added.err).toBe(
-      'shop may begin: copy c/genesis.json and c/epochs.json into its cluster directory first\n',
+      'shop may begin: copy c/genesis.json and c/epochs.json into its cluster directory first, unless it uses c\n',
     );
     // A user who has lost the request gets one with the same key again.
     const [, key = ''] = /"publicKey":"([0-9a-f]+)"/u.exec(asked.out) ?? [];

@@ -187,7 +187,7 @@ test('the request for a certificate cannot be replaced', async () => {
 test('a client gets a certificate in the same way, and programs and commands find it', async () => {
   const { err } = await stage.run('client', 'add', await ask('till', '--client', 'till'));
   expect(err).toBe(
-    'till may begin: copy c/genesis.json, c/epochs.json and c/till.answer into its cluster directory first\n',
+    'till may begin: copy c/genesis.json, c/epochs.json and c/till.answer into its cluster directory first, unless it uses c\n',
   );
   copyFileSync(stage.path('till/clients/till.key'), stage.path('c/clients/till.key'));
   expect(await stage.run('get', 'nothing', '--key', 'till')).toMatchObject({ code: 4 });

@@ -67,7 +67,7 @@ export function copyFilesInstruction(
   const shown = formatList(files.map((file) => shellQuote(displayPath(file, cwd))));
   return join === 'node'
     ? `${name} may start: copy ${shown} into its data directory first`
-    : `${name} may begin: copy ${shown} into its cluster directory first`;
+    : `${name} may begin: copy ${shown} into its cluster directory first, unless it uses ${shellQuote(displayPath(cluster.directory, cwd))}`;
 }
 
 /**
