@@ -54,6 +54,10 @@ test('counts tests as they end, and keeps the files that have not ended', () => 
   results.onTestCaseResult(resultOf('skipped', ['long']));
   results.onTestModuleEnd(ended('a', 'failed', ['the one that failed']));
   expect(read()).toMatchObject({ passed: 1, failed: 1, skipped: 1, notRun: ['test/b'] });
+  results.onTestRunEnd();
+  expect(write).toHaveBeenLastCalledWith(
+    expect.stringContaining('1 long ones, which `npm run check` runs'),
+  );
 });
 
 test('a file that fails without a failed test counts as one failure', () => {

@@ -23,6 +23,7 @@ export class ResultsFileReporter implements Reporter {
   /** The required test, until it has run; otherwise empty. */
   #awaitedTest: string;
   #selectsByName = false;
+  #longTestsLeftOut = 0;
   #silence: NodeJS.Timeout | undefined;
 
   constructor(path: string, { runsLongTests = false, requiredTest = '' }: ReporterOptions = {}) {
@@ -72,6 +73,10 @@ export class ResultsFileReporter implements Reporter {
   }
 
   onTestRunEnd(): void {
+    if (this.#longTestsLeftOut > 0)
+      process.stdout.write(
+        `Vitest's count of skipped tests includes ${this.#longTestsLeftOut} long ones, which \`npm run check\` runs.\n`,
+      );
     if (this.#awaitedTest !== '') {
       process.stdout.write(`FAILED the required test did not run: ${this.#awaitedTest}\n`);
       this.#results.failed++;
@@ -82,7 +87,10 @@ export class ResultsFileReporter implements Reporter {
 
   #countSkipped({ tags, fullName }: Pick<TestCase, 'tags' | 'fullName'>, note?: string): void {
     // `npm test` leaves out the tests tagged `long`, so these do not count as skipped there.
-    if (!this.#runsLongTests && tags.includes('long')) return;
+    if (!this.#runsLongTests && tags.includes('long')) {
+      this.#longTestsLeftOut++;
+      return;
+    }
     this.#results.skipped++;
     // `-t` skips all tests with other names, which may be thousands.
     if (this.#selectsByName) return;
