@@ -33,6 +33,11 @@ test('the manual names each defence, with an attack that `npm run mutants` plays
   expect(CLASSICS).toHaveLength(3);
 });
 
+test("the README's attack is one of those that the tests below play", () => {
+  const readme = readFileSync(path.join(REPO_ROOT, 'README.md'), 'utf8');
+  expect(CLASSICS.filter(([args, table]) => readme.includes(`${args}\n${table}`))).toHaveLength(1);
+});
+
 test.for(CLASSICS)(
   "the manual's attack %s ends with its table",
   { tags: 'long' },
