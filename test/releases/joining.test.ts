@@ -106,7 +106,7 @@ test("the changelog's steps repair two voters that 0.13.0 bound wrongly", SLOW, 
   });
 
   const { text } = BLOCKS.find(
-    (block) => block.place.includes('CHANGELOG') && block.text.includes('> machine'),
+    (block) => block.place.includes('embedding') && block.text.includes('> machine'),
   )!;
   for (const id of ['node5', 'node6']) {
     await cluster.end('SIGTERM', id);
