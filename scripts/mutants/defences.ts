@@ -82,7 +82,7 @@ export const DEFENCES = {
     },
   },
   'reply-quorum': {
-    lacks: "the client's f+1 equal replies: it accepts one node's answer to a write or a read",
+    lacks: "the client's f+1 equal replies. It accepts one node's answer to a write or a read",
     protocols: ['tangaroa'],
     mutant: {
       name: 'one-answer-accepted',

@@ -46,6 +46,7 @@ test('the page has the same table, and a colour for each variant', () => {
   const words = (text: string): string =>
     text.replaceAll(/<[^>]+>|\s/gu, '').replaceAll(/&#39;|&apos;/gu, "'");
   expect(words(table)).toBe(words(`Attacks and variants${comparisonText(REPORTS)}`));
+  expect(page.match(/Some Processor/gu)).toHaveLength(1);
   const legend = [...page.matchAll(/<span class="series-(\d)">/gu)].slice(0, 3);
   expect(new Set(legend.map(([, color]) => color)).size).toBe(3);
   expect(htmlReport([WEAKENED])).not.toContain('Attacks and variants');

@@ -40,7 +40,7 @@ export function htmlReport(reports: readonly LabReport[]): string {
       element('h1', {}, TITLE),
       element('p', { class: 'lead' }, LEAD),
       ...(reports.length > 1 ? [comparison(reports)] : []),
-      ...reports.flatMap(heading),
+      ...headings(reports),
       summary(subjects, reports),
       element('p', { class: 'note' }, RULES_LEGEND),
       ...cards,
@@ -67,14 +67,27 @@ function cardDataOf(reports: readonly LabReport[]): readonly AttackCardData[] {
   return [...subjects.values()];
 }
 
-function heading(report: LabReport): readonly Markup[] {
-  const { results, machine, loadAtEnd, notes } = report;
+/** What holds for all reports, such as their machine, stands once, after the last. */
+function headings(reports: readonly LabReport[]): readonly Markup[] {
+  const conditions = reports.map(conditionsOf);
+  const isCommon = ({ markup }: Markup): boolean =>
+    conditions.every((own) => own.some((one) => one.markup === markup));
+  return [
+    ...reports.flatMap((report, at) => [
+      element('p', { class: 'sum' }, [
+        element('strong', {}, `${describeRunSetup(report)}: `),
+        `${formatVerdictCounts(report.results)}.`,
+      ]),
+      ...(conditions[at] ?? []).filter((one) => !isCommon(one)),
+    ]),
+    ...(conditions[0] ?? []).filter(isCommon),
+  ];
+}
+
+function conditionsOf(report: LabReport): readonly Markup[] {
+  const { machine, loadAtEnd, notes } = report;
   const limit = describeMissingGuarantees(report);
   return [
-    element('p', { class: 'sum' }, [
-      element('strong', {}, `${describeRunSetup(report)}: `),
-      `${formatVerdictCounts(results)}.`,
-    ]),
     ...(limit === null ? [] : [element('p', { class: 'note' }, limit)]),
     element('p', { class: 'machine' }, formatHostInfo(machine, loadAtEnd)),
     ...[...noiseWarnings(report), ...notes].map((note) => element('p', { class: 'note' }, note)),
