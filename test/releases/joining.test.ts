@@ -82,7 +82,7 @@ test.for(WITHOUT_NAMES.filter((_, at, all) => IS_FULL_SIZE || at === 0 || at ===
   },
 );
 
-test("the changelog's steps repair two voters that 0.13.0 bound wrongly", SLOW, async () => {
+test("the manual's steps repair two voters that 0.13.0 bound wrongly", SLOW, async () => {
   using earlier = await buildRelease('0.13.0');
   await using cluster = await RealCluster.make();
   const { tangaroa, replace, embed, expectOneState } = stepsFor(cluster);
