@@ -3,7 +3,7 @@ import * as tables from '../../src/base/node-codes.ts';
 
 test('no two commands or queries share a code, and none has that of an error', () => {
   const codes = Object.values(tables).flatMap((table): number[] =>
-    typeof table === 'number' ? [] : Object.values(table),
+    typeof table === 'object' ? Object.values(table) : [],
   );
   expect(new Set([0, ...codes]).size).toBe(codes.length + 1);
 });
