@@ -34,11 +34,16 @@ const LIES: readonly (readonly [file: string, harm: RegExp, checker: string])[] 
 ];
 const FRONT_RUN = 'test/fixtures/lies/front-run.mjs';
 const CHANGED_REPLIES_MIN = 20;
+/** The load lets only about one value a second expire while a client reads it. */
+const SECONDS: Readonly<Record<string, number>> = { 'expired-lives.mjs': 20 };
 const SEEDS_MAX = 20;
 
 describe('in the lab', () => {
   const play = (file: string) =>
-    playInLab([path.join(REPO_ROOT, file), '--protocol', 'raft,tangaroa']);
+    playInLab(
+      [path.join(REPO_ROOT, file), '--protocol', 'raft,tangaroa'],
+      SECONDS[path.basename(file)],
+    );
 
   test.for(LIES)('%s', async ([file, harm]) => {
     const {
