@@ -72,6 +72,16 @@ test('each attack meets all variants in turn, with one seed, and only the real b
   expect(said).toContain('3 of 6: liar against Tangaroa without signatures … fell');
 });
 
+test('no clients compete for keys in the rounds that judge the throughput, and the report says so', async () => {
+  const sharing = async (rounds: number) => {
+    const { plans, report } = await session({ request: { rounds } });
+    const isNoted = report.notes.some((note) => note.includes('compete for keys'));
+    return [...plans.slice(0, 2).map(({ sharesKeys }) => sharesKeys), isNoted];
+  };
+  expect(await sharing(2)).toEqual([true, true, false]);
+  expect(await sharing(3)).toEqual([true, false, true]);
+});
+
 test('seeds wrap around', async () => {
   const { plans } = await session({ request: { rounds: 2, seed: 2 ** 32 - 1 } });
   expect(plans.map(({ seed }) => seed)).toEqual([2 ** 32 - 1, 2 ** 32 - 1, 0, 0]);

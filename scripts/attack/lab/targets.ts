@@ -28,6 +28,11 @@ export const ATTACK_TOLERANCES = {
   peakBytesMax: 512 * 2 ** 20,
 } as const;
 
+/** A faulty leader may slow the cluster down until it is deposed. A follower, an outsider or a damaged disk may not. */
+export function measuresThroughput({ by }: Pick<LabAttack, 'by'>, rounds: number): boolean {
+  return by !== 'leader' && rounds >= ATTACK_TOLERANCES.takenRounds;
+}
+
 export interface TimeLimits {
   /** The longest time without any answer. */
   readonly outageMs: number;

@@ -20,7 +20,7 @@ import {
 } from '../result.ts';
 import { assessRound, overloadOf } from './judge.ts';
 import type { RoundMeasurements } from './round.ts';
-import { ATTACK_TOLERANCES } from './targets.ts';
+import { ATTACK_TOLERANCES, measuresThroughput } from './targets.ts';
 
 export interface AttackRounds extends BuildVariant {
   readonly attack: LabAttack;
@@ -143,15 +143,9 @@ function mediansOf(rounds: readonly RoundResult[]): RoundMedians | null {
   };
 }
 
-/** A faulty leader may slow the cluster down until it is deposed. A follower, an outsider or a damaged disk may not. */
-function throughput(
-  { by, group }: LabAttack,
-  { taken }: RoundMedians,
-  rounds: number,
-): readonly string[] {
+function throughput(attack: LabAttack, { taken }: RoundMedians, rounds: number): readonly string[] {
   // In the control group there is no attack, so a difference is noise.
-  const isJudged =
-    by !== 'leader' && group !== 'control' && rounds >= ATTACK_TOLERANCES.takenRounds;
+  const isJudged = attack.group !== 'control' && measuresThroughput(attack, rounds);
   if (!isJudged || taken <= ATTACK_TOLERANCES.takenMax) return [];
   const percent = (share: number): string => `${Math.round(100 * share)} %`;
   return [

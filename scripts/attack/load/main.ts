@@ -49,6 +49,7 @@ export type LoadWorkerRequest =
       /** The working directory of the cluster. */
       readonly cwd: string;
       readonly clients: readonly LoadClientSpec[];
+      readonly sharesKeys: boolean;
       readonly warmUpTurns: number;
     }
   | { readonly type: 'begin' }
@@ -106,7 +107,8 @@ async function openClient(name: string): Promise<NamedClient> {
   return { name, client: await cluster.client(name, 60_000, clientDeps) };
 }
 
-async function connect(wanted: readonly LoadClientSpec[], warmUpTurns: number): Promise<void> {
+async function connect(request: Extract<LoadWorkerRequest, { type: 'connect' }>): Promise<void> {
+  const { clients: wanted, sharesKeys, warmUpTurns } = request;
   const made = await Promise.all(
     wanted.map(async ({ name, inFlight, isVictim }) => {
       const { client } = await openClient(name);
@@ -116,8 +118,10 @@ async function connect(wanted: readonly LoadClientSpec[], warmUpTurns: number): 
   );
   clients = made.filter(({ isVictim }) => !isVictim).map(({ client }) => client);
   victims = made.filter(({ isVictim }) => isVictim).map(({ client }) => client);
-  const rivals = await Promise.all(SHARED_KEY_WRITERS.map(openClient));
-  sharedKeys = new SharedKeyLoad(rivals, await openClient(SHARED_KEY_READER), history);
+  if (sharesKeys) {
+    const rivals = await Promise.all(SHARED_KEY_WRITERS.map(openClient));
+    sharedKeys = new SharedKeyLoad(rivals, await openClient(SHARED_KEY_READER), history);
+  }
   newcomers = new NewClientProbe(cluster.genesis, await clientKeyOf(cluster, RECONNECTING_CLIENT));
   await Promise.all([...clients, ...victims].map((client) => client.first()));
   await clients[0]?.warmUp(warmUpTurns);
@@ -196,7 +200,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
   switch (request.type) {
     case 'connect':
       cluster = new RealCluster(request.cwd);
-      return connect(request.clients, request.warmUpTurns);
+      return connect(request);
     case 'begin':
       running = Promise.all([
         ...[...clients, ...victims].map((client) => client.run()),
