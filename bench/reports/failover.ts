@@ -221,7 +221,7 @@ export const failoverReport: BenchReport = {
   sections: ({ outages }) => [
     {
       title: 'Share of outages over within a time',
-      text: 'Each time, the leader gets SIGKILL or SIGSTOP at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the signal. Then the node restarts or continues, and catches up. Timeouts are the defaults.',
+      text: 'Each time, the leader gets SIGKILL or SIGSTOP at another moment between two heartbeats, under a steady load of puts. The outage ends when the cluster acknowledges a put that was requested after the signal. After the signal, etcd also gets puts at its other nodes. Then the node restarts or continues, and catches up. Timeouts are the defaults.',
       plot: () => distributionPlot(outages),
     },
     {
