@@ -3,6 +3,7 @@
  *
  * @module-tag long
  */
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   mkdirSync,
@@ -12,6 +13,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { openBackup } from '../../src/backup/backup-directory.ts';
@@ -141,6 +143,16 @@ test('the first backup, and a restore, may use the top folder of a new disk', as
     mkdirSync(stage.path(disk, 'lost+found'), { recursive: true });
   await stage.do('backup', stage.path('disk'), '--key', 'admin');
   await stage.do('restore', stage.path('disk'), '--to', stage.path('another'), '--key', 'admin');
+});
+
+test("a restore reads the administrator's key from a pipe, which supplies it only once", async () => {
+  const pipe = stage.path('pipe');
+  execFileSync('mkfifo', ['--mode=600', pipe]);
+  await Promise.all([
+    stage.do('restore', kv(), '--to', stage.path('piped'), '--key', pipe),
+    writeFile(pipe, readFileSync(stage.path('old/clients/admin.key'))),
+  ]);
+  expect(readdirSync(stage.path('piped'))).toContain('genesis.json');
 });
 
 test("a command that lost the directory's lock does not change the other command's backup", async () => {

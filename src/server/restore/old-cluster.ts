@@ -29,6 +29,7 @@ import {
 import { copySealingKeyFiles } from '../../storage/sealing-files.ts';
 import type { PlannedNode } from '../../storage/cluster-files.ts';
 import type { Genesis, GenesisDocument } from '../../wire/genesis.ts';
+import type { KeyFile } from '../../wire/key-file.ts';
 
 /** The genesis and the newest configuration of the old cluster, from which a restored cluster inherits. */
 export type ClusterToRestore = Pick<RestoreInput, 'genesis' | 'configuration'>;
@@ -154,11 +155,24 @@ export function findClientBySecretKey(
   return clients.find((client) => equalBytes(client.publicKey, publicKey));
 }
 
+export type ClientKeyReader = (file: string) => Promise<KeyFile>;
+
+/** The reader reads each file only once, because a file may be a pipe. */
+export function createClientKeyReader(): ClientKeyReader {
+  const keys = new Map<string, Promise<KeyFile>>();
+  return (file) => {
+    const key = keys.get(file) ?? readKeyFile(file, 'client');
+    keys.set(file, key);
+    return key;
+  };
+}
+
 /** The client of `configuration` whose key is in `file`. */
 export async function findOwnerOfKey(
   file: string,
   { clients }: Configuration,
+  readKey: ClientKeyReader = createClientKeyReader(),
 ): Promise<string | undefined> {
-  const key = await readKeyFile(file, 'client').catch(() => null);
+  const key = await readKey(file).catch(() => null);
   return key === null ? undefined : findClientBySecretKey(key.secretKey, clients)?.name;
 }
