@@ -325,7 +325,11 @@ class ScriptRun<M extends PeerMessage | RaftMessage> {
         ),
       mapResults: (reply, change) =>
         this.#results.map(reply, (result, command) => {
-          const changed = change(result, command ? copy(valueOf(decodeCommand(command))) : null);
+          // A function for 0.16.0 may have a second parameter of its own, whose default must still apply.
+          const changed =
+            change.length === 1
+              ? (change as (result: Uint8Array) => Uint8Array | void)(result)
+              : change(result, command ? copy(valueOf(decodeCommand(command))) : null);
           if (changed === undefined) return result;
           return checked(changed, BYTES, 'the result that mapResults got');
         }),
