@@ -45,7 +45,7 @@ export function scaleBlock(rows: readonly MeasuredRow[]): string {
       })),
   );
   return [
-    'All nodes together need this for a single put, on any machine. Each cell has plain Raft, and then Tangaroa:',
+    'All nodes together need this for a single put, including heartbeats. Each cell has plain Raft, and then Tangaroa:',
     markdownTable(makeTable([faults, ...counts], SCALE_PAIRS)),
     'Tangaroa, compared with plain Raft that tolerates as many faults:',
     markdownTable(makeTable([faults, ...ratios], SCALE_PAIRS)),
