@@ -1,9 +1,10 @@
 /** B5: checks the directory of a stopped node, without changing it. */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { causesOf } from '../base/text.ts';
 import type { Epoch, LogIndex, NodeId } from '../consensus/model/ids.ts';
 import type { RawMachine } from '../machine/raw.ts';
-import { causesOf, errorCodes } from '../platform/error-code.ts';
+import { errorCodes } from '../platform/error-code.ts';
 import { removeStaleTemporaries } from '../platform/make-directory.ts';
 import { customStateMachineName } from '../storage/data-directory.ts';
 import { toScratchFailure } from '../storage/disk-error.ts';

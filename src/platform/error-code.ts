@@ -1,14 +1,7 @@
 import { constants } from 'node:os';
 import { getSystemErrorMap } from 'node:util';
 import { formatHint, withHint, type Hint } from '../base/hint.ts';
-import { isError } from '../base/text.ts';
-
-/** An error and its causes, the innermost last. */
-export function causesOf(error: unknown): readonly Error[] {
-  const causes: Error[] = [];
-  for (let at = error; causes.length < 8 && isError(at); at = at.cause) causes.push(at);
-  return causes;
-}
+import { causesOf } from '../base/text.ts';
 
 /** The name and the meaning of each `errno`. Node.js may lack those of a full quota. */
 export function systemErrors(): ReadonlyMap<number, readonly [name: string, meaning: string]> {

@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { rolldown } from 'rolldown';
 import { expect, test } from 'vitest';
 
 test('`createRequire` gets only `import.meta.url`, because webpack replaces other calls with undefined', () => {
@@ -12,4 +13,15 @@ test('`createRequire` gets only `import.meta.url`, because webpack replaces othe
       /createRequire\((?!import\.meta\.url\))/u.test(readFileSync(join(source, file), 'utf8')),
     );
   expect(offenders).toEqual([]);
+});
+
+test("the playground's page imports no module of Node", async () => {
+  const warnings: string[] = [];
+  await using bundle = await rolldown({
+    input: fileURLToPath(new URL('../../scripts/playground/page/main.ts', import.meta.url)),
+    platform: 'browser',
+    onLog: (_, { message }) => void warnings.push(message),
+  });
+  await bundle.generate();
+  expect(warnings).toEqual([]);
 });

@@ -5,6 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { toHex } from '../../base/bytes.ts';
+import { causesOf } from '../../base/text.ts';
 import { copyError, TangaroaError, type MissingNode } from '../../client/errors.ts';
 import type { NodeReport } from '../../client/status.ts';
 import {
@@ -15,7 +16,6 @@ import {
 import type { Epoch } from '../../consensus/model/ids.ts';
 import { parseAddress } from '../../network/address.ts';
 import { probeNode } from '../../network/probe.ts';
-import { causesOf } from '../../platform/error-code.ts';
 import { secureRandomBytes } from '../../platform/native-crypto.ts';
 import type { CliError } from '../cli-error.ts';
 import type { ClusterFiles } from './files.ts';

@@ -1,5 +1,6 @@
 /** A simulated node. It runs one process after another on the same data directory, with its own clock and disk. */
 import { Random } from '../../../../src/base/random.ts';
+import { causesOf } from '../../../../src/base/text.ts';
 import type { CoreStatus } from '../../../../src/consensus/core.ts';
 import type { EpochProof } from '../../../../src/consensus/model/certificate.ts';
 import { memberOf } from '../../../../src/consensus/model/configuration.ts';
@@ -7,7 +8,6 @@ import type { ClientId, Epoch, NodeId } from '../../../../src/consensus/model/id
 import type { EpochHistory } from '../../../../src/crypto/epochs.ts';
 import type { Position } from '../../../../src/consensus/model/position.ts';
 import { MissingVersionError } from '../../../../src/machine/versions.ts';
-import { causesOf } from '../../../../src/platform/error-code.ts';
 import type { LocalNodeStatus } from '../../../../src/replica/clients/status.ts';
 import type { NodeProgressFeed } from '../../../../src/server/progress.ts';
 import { ReplicaHostFailure } from '../../../../src/replica/failure.ts';
