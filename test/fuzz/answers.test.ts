@@ -9,6 +9,7 @@ import { runInput } from '../../scripts/fuzz/engine.ts';
 import type { FuzzTarget } from '../../scripts/fuzz/target.ts';
 import { toHex } from '../../src/base/bytes.ts';
 import { PollAnswerCollector } from '../../src/client/reads/poll-answer-collector.ts';
+import { takeBugs } from '../support/bugs.ts';
 
 /** Throws the first finding whose text includes `wanted`. */
 async function search(target: FuzzTarget, runs: number, wanted = ''): Promise<void> {
@@ -29,5 +30,7 @@ for (const target of ANSWER_TARGETS) {
     vi.spyOn(PollAnswerCollector.prototype, 'faults', 'get').mockReturnValue(0);
     // A lie can also make a call fail, but that would not show that answers are compared.
     await expect(search(target, 16, 'a false')).rejects.toThrow('a false');
+    // A client that believes the largest revision cannot ask for the next one.
+    expect(takeBugs().filter(({ message }) => !message.includes('out of range'))).toEqual([]);
   });
 }

@@ -18,6 +18,12 @@ import { SharedWatchEvents } from '../../src/etcd/api/watch/events.ts';
 const { node, gateway, library } = PAGE_TARGETS;
 const RUNS_MAX = 60;
 
+function inputOf(run: number): Uint8Array {
+  const input = Buffer.alloc(8);
+  input.writeUInt32BE(run, 4);
+  return input;
+}
+
 /** Makes `runs` runs of each target, and further ones until they have crossed all `boundaries`. */
 async function search(
   targets: readonly FuzzTarget[],
@@ -27,8 +33,7 @@ async function search(
   const missing = new Set(boundaries);
   for (let run = 0; run < runs || (missing.size > 0 && run < RUNS_MAX); run++)
     for (const target of targets) {
-      const input = Buffer.alloc(8);
-      input.writeUInt32BE(run, 4);
+      const input = inputOf(run);
       const result = await runInput(target, input);
       if ('finding' in result)
         expect.fail(
@@ -79,5 +84,11 @@ test.for([
   ],
 ] as const)('negative control: the model reports %s', async ([fault, target, harm]) => {
   harm();
-  await expect(search([target], RUNS_MAX)).rejects.toThrow(fault);
+  // The harm can also make a call fail, but that would not show that the model compares the answers.
+  let findings = '';
+  for (let run = 0; run < RUNS_MAX && !fault.test(findings); run++) {
+    const result = await runInput(target, inputOf(run));
+    if ('finding' in result) findings += `${result.finding.text}\n`;
+  }
+  expect(findings).toMatch(fault);
 });
