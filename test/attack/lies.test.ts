@@ -29,7 +29,8 @@ const LIES: readonly (readonly [file: string, harm: RegExp, checker: string])[] 
   // While no later entry deletes the value, the harm is a watch that never reports its expiry.
   ['test/fixtures/lies/expired-lives.mjs', FALSE_ANSWER, '(linearizable|liveness)'],
   ['test/fixtures/lies/deposed-leader.mjs', FALSE_ANSWER, 'linearizable'],
-  ['test/fixtures/lies/lost-update.mjs', FORGED, 'sent requests'],
+  // The leader may answer with the lowered count before an honest node has executed the forged request.
+  ['test/fixtures/lies/lost-update.mjs', FORGED, '(sent requests|linearizable)'],
   ['test/fixtures/lies/executed-twice.mjs', FORGED, 'sent requests'],
 ];
 const FRONT_RUN = 'test/fixtures/lies/front-run.mjs';
