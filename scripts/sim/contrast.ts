@@ -4,12 +4,13 @@
  */
 import { NO_PLAN_OVERRIDES, type SimPlanOverrides } from './simulator/plan.ts';
 
-/** Checkers of errors that others can see: two nodes that applied different entries, or a wrong answer. */
+/** Checkers of errors that others can see: two nodes that applied different entries, a forged write, or a wrong answer. */
 export const VISIBLE_ERROR_CHECKERS: ReadonlySet<string> = new Set([
   'agreement',
   'state machine safety',
   'state',
   'linearizable',
+  'sent requests',
   'exactly once',
   'sessions',
   'answers',
