@@ -19,8 +19,8 @@ import { playInLab } from './lab-command.ts';
 const FALSE_ANSWER = /clients accepted \d+ false answers/u;
 const FORGED = /the log has a request that no client sent/u;
 
-/** Each script, its harm in the lab, and the checker of the simulator that detects it. */
-const LIES: readonly (readonly [file: string, harm: RegExp, checker: string])[] = [
+/** Each script, its harm in the lab, the simulator's checker that must detect it, and one that may end some seeds sooner. */
+const LIES: readonly (readonly [file: string, harm: RegExp, checker: string, sooner?: string])[] = [
   ['examples/attacks/stale-get.js', FALSE_ANSWER, 'linearizable'],
   ['examples/attacks/two-winners.js', FALSE_ANSWER, 'linearizable'],
   ['test/fixtures/lies/stale-scan.mjs', FALSE_ANSWER, 'linearizable'],
@@ -30,7 +30,7 @@ const LIES: readonly (readonly [file: string, harm: RegExp, checker: string])[] 
   ['test/fixtures/lies/expired-lives.mjs', FALSE_ANSWER, '(linearizable|liveness)'],
   ['test/fixtures/lies/deposed-leader.mjs', FALSE_ANSWER, 'linearizable'],
   // The leader may answer with the lowered count before an honest node has executed the forged request.
-  ['test/fixtures/lies/lost-update.mjs', FORGED, '(sent requests|linearizable)'],
+  ['test/fixtures/lies/lost-update.mjs', FORGED, 'sent requests', 'linearizable'],
   ['test/fixtures/lies/executed-twice.mjs', FORGED, 'sent requests'],
 ];
 const FRONT_RUN = 'test/fixtures/lies/front-run.mjs';
@@ -74,8 +74,8 @@ describe('in the lab', () => {
 });
 
 describe('in the simulator', () => {
-  /** Runs seeds until one fails, or until the script has acted in `enough` of them. */
-  async function simulate(file: string, protocol: ProtocolName, enough: number) {
+  /** Runs seeds until one fails by another checker than `sooner`, or until the script has acted in `enough` of them. */
+  async function simulate(file: string, protocol: ProtocolName, enough: number, sooner?: string) {
     const script = await compileScript(path.join(REPO_ROOT, file));
     const fixed = {
       ...NO_PLAN_OVERRIDES,
@@ -85,18 +85,20 @@ describe('in the simulator', () => {
       attacks: [script.typed],
     };
     const passed: SimRunResult[] = [];
-    try {
-      for (let seed = 1; seed <= SEEDS_MAX && seedsWithEffect(script, passed) < enough; seed++)
+    for (let seed = 1; seed <= SEEDS_MAX && seedsWithEffect(script, passed) < enough; seed++)
+      try {
         passed.push(await runScripted(seed, fixed, [script]));
-    } catch (error) {
-      if (!(error instanceof SimFailure)) throw error;
-      return `${error.broken}\n${error.replay}`;
-    }
+      } catch (error) {
+        if (!(error instanceof SimFailure)) throw error;
+        if (error.checker !== sooner) return `${error.broken}\n${error.replay}`;
+      }
     return seedsWithEffect(script, passed) > 0 ? 'held' : 'did not take place';
   }
 
-  test.for(LIES)('%s', async ([file, , checker]) => {
-    expect(await simulate(file, 'raft', SEEDS_MAX)).toMatch(new RegExp(`^${checker}: `, 'u'));
+  test.for(LIES)('%s', async ([file, , checker, sooner]) => {
+    expect(await simulate(file, 'raft', SEEDS_MAX, sooner)).toMatch(
+      new RegExp(`^${checker}: `, 'u'),
+    );
     expect(await simulate(file, 'tangaroa', 2)).toBe('held');
   });
 

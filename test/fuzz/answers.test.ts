@@ -31,6 +31,7 @@ for (const target of ANSWER_TARGETS) {
     // A lie can also make a call fail, but that would not show that answers are compared.
     await expect(search(target, 16, 'a false')).rejects.toThrow('a false');
     // A client that believes the largest revision cannot ask for the next one.
-    expect(takeBugs().filter(({ message }) => !message.includes('out of range'))).toEqual([]);
+    const overflow = `a poll for the history fail: the number ${2 ** 53} is out of range`;
+    expect(takeBugs().filter(({ message }) => !message.includes(overflow))).toEqual([]);
   });
 }
