@@ -44,6 +44,8 @@ const FAILOVER_SUBJECTS = [PLAIN_RAFT, ETCD_PAIR.base, PRODUCT];
 const KILLS = 15;
 const ABLATION_IN_FLIGHT = [1, 256];
 const SECONDS = 3.2;
+/** Thirteen nodes on two cores make about 30 to 50 single puts a second, so their warm-up needs a higher limit. */
+const SCALE_WARM_UP_SECONDS = 3;
 const READ_PERCENT = 90;
 /** A part takes up to an hour on two cores, and cannot be published if its time limit ends it. */
 const MINUTES = 180;
@@ -152,12 +154,13 @@ const PARTS = {
   scale: {
     ...scaleReport,
     plan: (options) =>
-      planPublishedRows(
+      planRows(
         options,
         makeRows(
           selectSubjects(options, SCALE_SUBJECTS),
           selectWorkloads(options, SCALE_IN_FLIGHT),
         ),
+        { seconds: SECONDS, warmUpSeconds: SCALE_WARM_UP_SECONDS },
       ),
   },
   failover: {

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { BENCH_FLAGS, parseBenchArguments, type BenchFlag } from '../../bench/arguments.ts';
 import { benchHelpText } from '../../bench/help.ts';
+import { warmUpRule } from '../../bench/load/warm-up.ts';
 import { checkOutputFiles } from '../../bench/outputs.ts';
 import { REPOSITORY_URL } from '../../bench/paths.ts';
 import {
@@ -157,6 +158,11 @@ test.for(PART_NAMES.filter((part) => part !== 'failover'))(
     expect(estimateMinutes(rows, pace)).toBeLessThan(60);
   },
 );
+
+test('the part scale lets thirteen nodes warm up with 10,000 puts, at 30 a second', async () => {
+  const { pace } = await planOf('publish', '--part', 'scale');
+  expect((30 * warmUpRule(pace.warmUpSeconds).limitMs) / 1_000).toBeGreaterThanOrEqual(10_000);
+});
 
 test('--quick plans the loads of the README, and announces its duration', async () => {
   const { rows, measure } = await planOf('--quick');
