@@ -142,13 +142,7 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
   ].join('\n');
 }
 
-const FRACTIONS = { 'a fifth': 1 / 5, 'a quarter': 1 / 4, 'a third': 1 / 3, 'a half': 1 / 2 };
-
-/** A fraction in words if one is within 5 % of the share, and otherwise a percentage. */
-function describeShare(share: number): string {
-  const near = Object.entries(FRACTIONS).find(([, value]) => Math.abs(share / value - 1) <= 0.05);
-  return near?.[0] ?? `${Math.round(100 * share)} %`;
-}
+const describeShare = (share: number): string => `${Math.round(100 * share)} %`;
 
 export const MEASUREMENTS_PAGE = 'docs/measurements.md';
 
