@@ -23,7 +23,7 @@ import {
 } from './plan.ts';
 import { closedLoopInFlight } from './plots.ts';
 import { groupedBarChart, ratioSections, summarizeComparison, type SubjectPair } from './ratios.ts';
-import { SCALE_IN_FLIGHT, SCALE_SUBJECTS, scaleReport } from './scale.ts';
+import { SCALE_IN_FLIGHT, SCALE_SUBJECTS, SCALE_WARM_UP_SECONDS, scaleReport } from './scale.ts';
 import { detailSections, figureSections } from './sections.ts';
 
 export const PUBLISHED_ROUNDS_MIN = 5;
@@ -44,8 +44,6 @@ const FAILOVER_SUBJECTS = [PLAIN_RAFT, ETCD_PAIR.base, PRODUCT];
 const KILLS = 15;
 const ABLATION_IN_FLIGHT = [1, 256];
 const SECONDS = 3.2;
-/** Thirteen nodes on two cores make about 30 to 50 single puts a second, so their warm-up needs a higher limit. */
-const SCALE_WARM_UP_SECONDS = 3;
 const READ_PERCENT = 90;
 /** A part takes up to an hour on two cores, and cannot be published if its time limit ends it. */
 const MINUTES = 180;

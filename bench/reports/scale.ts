@@ -24,6 +24,8 @@ export const SCALE_SUBJECTS: readonly string[] = SCALE_PAIRS.flatMap(({ base, ot
   other,
 ]);
 export const SCALE_IN_FLIGHT: readonly number[] = [1, 256];
+/** Thirteen nodes on two cores make about 30 to 50 single puts a second, so their warm-up needs a higher limit. */
+export const SCALE_WARM_UP_SECONDS = 3;
 const QUICK_SUBJECTS = SCALE_SUBJECTS.slice(0, 4);
 /** Five rounds of eight clusters can take more than an hour on two cores. */
 const MINUTES = 90;
@@ -42,7 +44,8 @@ export const scaleReport: BenchReport = {
       options.quick ? QUICK_SUBJECTS : SCALE_SUBJECTS,
     );
     const loads = [IDLE_WORKLOAD, ...selectWorkloads(options, SCALE_IN_FLIGHT)];
-    return { ...planRows(options, makeRows(subjects, loads)), minutes: MINUTES };
+    const timing = { warmUpSeconds: SCALE_WARM_UP_SECONDS };
+    return { ...planRows(options, makeRows(subjects, loads), timing), minutes: MINUTES };
   },
   lead: ({ rows }) => summarizeComparison(rows, pairsOf(rows)),
   sections: ({ rows }) => {

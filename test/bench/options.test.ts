@@ -159,10 +159,13 @@ test.for(PART_NAMES.filter((part) => part !== 'failover'))(
   },
 );
 
-test('the part scale lets thirteen nodes warm up with 10,000 puts, at 30 a second', async () => {
-  const { pace } = await planOf('publish', '--part', 'scale');
-  expect((30 * warmUpRule(pace.warmUpSeconds).limitMs) / 1_000).toBeGreaterThanOrEqual(10_000);
-});
+test.for(['scale', 'publish --part scale'])(
+  '%s lets thirteen nodes warm up with 10,000 puts, at 30 a second',
+  async (line) => {
+    const { pace } = await planOf(...line.split(' '));
+    expect((30 * warmUpRule(pace.warmUpSeconds).limitMs) / 1_000).toBeGreaterThanOrEqual(10_000);
+  },
+);
 
 test('--quick plans the loads of the README, and announces its duration', async () => {
   const { rows, measure } = await planOf('--quick');
