@@ -68,13 +68,17 @@ describe('lines', () => {
   const saved = ['\ufeff{"ā":1}', '', ' \t ', '\ufeff{ "b": " c " }'].join('\n');
   const wide = Buffer.from(saved, 'utf16le');
 
+  test('UTF-16 without a byte order mark is not UTF-8', async () => {
+    const [first] = await linesOf(stream(Buffer.from(saved.slice(1), 'utf16le')));
+    expect(first).toMatchObject({ number: 1, text: null });
+  });
+
   test.each([
     ['as it is', saved],
     ['with a newline at its end', `${saved}\n`],
     ['with CRLF', saved.replaceAll('\n', ' \r\n')],
     ['with carriage returns', saved.replaceAll('\n', '\r')],
     ['in UTF-16', wide],
-    ['in UTF-16 without a mark', Buffer.from(saved.slice(1), 'utf16le')],
     ['in UTF-16, the high byte first', Buffer.from(wide).swap16()],
   ])('all formats of a file have the same lines: %s', async (_, content) => {
     const bytes = Buffer.from(content);

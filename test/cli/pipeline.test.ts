@@ -144,7 +144,7 @@ describe('the import pipeline', () => {
       'f.jsonl:2: the line is ambiguous: the field "value" appears twice',
     ],
     [
-      [Buffer.from(recordLine('a', '1'), 'utf16le'), 'x'],
+      [Buffer.from(`\uFEFF${recordLine('a', '1')}`, 'utf16le'), 'x'],
       'f.jsonl:2: the file is damaged UTF-16: copy or save the file again',
     ],
   ])('all records before an invalid line are written: %#', async (chunks, message) => {
