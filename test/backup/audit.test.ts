@@ -60,7 +60,7 @@ function contentOf(directory: string): readonly (readonly [string, string])[] {
 test('a correct node: the report lists the checks, and nothing changes', async () => {
   const before = contentOf(stage.cwd);
   const out = await stage.do('audit', node());
-  expect(out).toMatch(/^holds: the log of node1, not a backup\nthe last entry that a quorum/u);
+  expect(out).toMatch(/^verified: the log of node1, not a backup\nthe last entry that a quorum/u);
   expect(out).toMatch(/^entries \d+ to \d+ of node1, with 3 requests of clients/mu);
   expect(out).toMatch(/the state after entry \d+ is signed by node1\n/u);
   const last = /to (?<last>\d+) of/u.exec(out)?.groups?.['last'];
@@ -80,7 +80,7 @@ test('a disk that has no room for the replayed state is named', async () => {
 
 test('a correct backup', async () => {
   const out = await stage.do('audit', backup());
-  expect(out).toMatch(/^holds: a backup of the state after entry \d+, of .* in 1 part\n/u);
+  expect(out).toMatch(/^verified: a backup of the state after entry \d+, of .* in 1 part\n/u);
   expect(out).toContain('signed by node1, 1 of 1 voters of epoch 0');
 });
 

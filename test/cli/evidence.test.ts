@@ -83,8 +83,8 @@ describe('verify', () => {
     expect(code).toBe(0);
     const [first, second] = [one, two].map((line) => fieldsOf(line)['id']?.slice(0, 16));
     expect(out.split('\n')).toEqual([
-      `line 1  holds: ${first} node3 signed two AppendEntries of epoch 0, term 7 with different entries at index 412`,
-      `line 2  holds: ${second} node3 signed two AppendEntriesResponses of epoch 0, term 7 with different entries at index 5,000`,
+      `line 1  verified: ${first} node3 signed two AppendEntries of epoch 0, term 7 with different entries at index 412`,
+      `line 2  verified: ${second} node3 signed two AppendEntriesResponses of epoch 0, term 7 with different entries at index 5,000`,
       '',
     ]);
     expect(err).toBe(
@@ -135,7 +135,7 @@ describe('verify', () => {
     for (const file of [...files, Buffer.from(wide).swap16()]) {
       const { code, out, err } = await evidence(['verify', fileOf(file)]);
       expect([code, err.split(',')[0]]).toEqual([0, 'valid lines: 2 of 2']);
-      expect(out).toContain('\nline 4  holds: ');
+      expect(out).toContain('\nline 4  verified: ');
     }
   });
 

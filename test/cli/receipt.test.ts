@@ -31,7 +31,7 @@ function verify(text: string | Uint8Array, ...flags: readonly string[]): Promise
 }
 
 test('says what a receipt proves', async () => {
-  expect(await verify(PUT)).toEqual({ code: 0, out: `holds: ${HOLDS}\n`, err: '' });
+  expect(await verify(PUT)).toEqual({ code: 0, out: `verified: ${HOLDS}\n`, err: '' });
   const { out } = await verify(PUT, '--json', '--of', 'greeting', '--min-index', '5124');
   expect(JSON.parse(out)).toEqual({
     client: 'alice',

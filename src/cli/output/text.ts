@@ -54,7 +54,7 @@ export function pluralize(count: number, noun: string): string {
   return `${groupDigits(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** The word before something that was verified. Scripts may look for `holds`, so only a terminal gets the clearer one. */
-export function verifiedLabel({ isTerminal, style }: CliContext['out']): string {
-  return style('green', isTerminal ? 'verified' : 'holds');
+/** The word before something that was verified. */
+export function verifiedLabel({ style }: CliContext['out']): string {
+  return style('green', 'verified');
 }
