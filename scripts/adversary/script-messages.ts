@@ -96,7 +96,7 @@ export class ScriptMessageAdapter {
     if ('commands' in made) return this.#request(made as ClientRequest);
     if (!('content' in made)) return made;
     const { header, hash, content: given, payload } = made as Entry;
-    // A9: scripts of earlier releases build batches without this field, which voters would refuse for that alone.
+    // A9: a script may build a batch without this field, which voters would refuse for that alone.
     const isNewBatch = given.kind === 'batch' && !isSamePayload(given, payload);
     const content = isNewBatch ? { isMetered: true, ...given } : given;
     const fields = { ...header, parent: newHashes.get(header.parent) ?? header.parent };

@@ -72,7 +72,7 @@ export class ForgeryError extends BackupError {
     super(
       'not-proven',
       path,
-      `${findings}. Before release 0.10.0, a faulty member could make an honest node store this. Keep the directory, which a restore can use, and follow "Upgrade to 0.10.0" in docs/CHANGELOG.md`,
+      `${findings}. Before release 0.10.0, a faulty member could make an honest node store this. Keep the directory, which a restore can use, and follow "Logs from before 0.10.0" in docs/upgrading.md`,
     );
     this.requests = requests;
     this.requestCount = requestCount;

@@ -1,6 +1,6 @@
 /**
  * The sessions of one client key (C2): one for each process that uses the key, and one of the key itself, which clients
- * of earlier releases share.
+ * without a session of their own share.
  *
  * The session of a process begins with its first request. Sequence numbers are timestamps. The first request's
  * acknowledgement applies to the whole key: it voids the unexecuted requests that other processes signed earlier. So no

@@ -1,7 +1,7 @@
 /**
  * The query by which a client process sets how a voter replies in its session: after the commit as usual, early (C7),
  * with a receipt (R2), or with one signature for many clients (C10). The voter sends early replies and receipts as
- * answers to this query, so that processes of earlier releases that share the client's key ignore them.
+ * answers to this query, under the nonce of the session, so that other processes with the client's key ignore them.
  */
 import { decode, type DecodeResult } from '../base/binary.ts';
 import { encode, struct, type Codec } from '../base/codec.ts';

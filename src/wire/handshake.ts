@@ -31,9 +31,11 @@ import {
   nodeIdCodec,
   signatureCodec,
 } from '../consensus/model/layout.ts';
-import { STATEMENT_CODE } from '../consensus/model/signing.ts';
 import type { WireContext } from './context.ts';
 import { wireEpochProofCodec } from './epoch-proof.ts';
+
+/** The second byte of every frame of a handshake. No statement has this code. */
+export const HANDSHAKE_FRAME_CODE = 18;
 
 const CLIENT_ID = /^[0-9a-f]{64}$/u;
 const nonce = hex(LINK_NONCE_BYTES);
@@ -91,7 +93,7 @@ const frames: Codec<Fields, WireContext | null> = union(
 export function encodeHandshake(frame: HandshakeFrame): Uint8Array {
   const version = frame.kind === 'hello' ? frame.version : versionOf(CODES[frame.kind]);
   const bytes = ByteWriter.toBytes((writer) =>
-    frames.write(writer.u8(version).u8(STATEMENT_CODE.handshake), frame),
+    frames.write(writer.u8(version).u8(HANDSHAKE_FRAME_CODE), frame),
   );
   assert(bytes.length <= frameBytesMax(frame.kind === 'epoch'), 'a handshake frame is small');
   return bytes;
@@ -118,7 +120,7 @@ export function decodeHandshake(
     return { ok: false, reason: `a handshake frame is too large (${bytes.length} bytes)` };
   return decode(bytes, (reader): HandshakeFrame => {
     const version = reader.u8();
-    if (reader.u8() !== STATEMENT_CODE.handshake) throw new DecodeError('not a Tangaroa handshake');
+    if (reader.u8() !== HANDSHAKE_FRAME_CODE) throw new DecodeError('not a Tangaroa handshake');
     const [code] = reader.rest;
     if (code !== CODES.hello && version !== versionOf(code))
       throw new DecodeError(`version ${version}, expected ${versionOf(code)}`);

@@ -1,6 +1,6 @@
 /**
  * C12: an answer names its asker. A ReadReply has no field for the client, so the query's digest in it covers the client
- * if the nonce asks for that. Earlier releases treat the nonce as opaque, and so need no negotiation.
+ * if the nonce asks for that.
  */
 import { utf8 } from '../base/bytes.ts';
 import { ByteWriter } from '../base/writer.ts';

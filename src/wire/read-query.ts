@@ -33,8 +33,8 @@ export type ReadQuery =
   | { readonly type: 'watch'; readonly watch: WatchQuery };
 
 /**
- * Unknown and malformed operations go to the state machine, too. It answers `invalid-query`, and clients recognise an
- * earlier release by that error.
+ * Unknown and malformed operations go to the state machine, too. It answers `invalid-query`, by which a later
+ * release's client recognises that this node lacks a query.
  */
 const MACHINE_QUERY: QueuedReadQuery = { type: 'machine' };
 

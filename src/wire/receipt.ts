@@ -15,10 +15,7 @@ import { READ_NONCE_BYTES, STATEMENT_CODECS } from '../consensus/model/signing.t
 import { resultsCodec } from './results.ts';
 import { commandsCodec } from './request.ts';
 
-/**
- * The first byte of a receipt query (R1). Nodes of earlier releases answer with an error, which is too short to be
- * mistaken for an entry's header.
- */
+/** The first byte of a receipt query (R1). An error in answer to it is too short to be mistaken for an entry's header. */
 export const RECEIPT_OPCODE: number = NODE_OPCODES.receipt;
 
 /** The request's statement in 82 bytes. It omits the session id (C2), because the query's nonce begins with that id. */

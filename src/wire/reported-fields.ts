@@ -43,7 +43,7 @@ type Reported<S> = S extends keyof Primitives
           };
 
 /**
- * Every field is optional, because earlier releases, a node that is catching up, and a faulty node omit fields. A node
+ * Every field is optional, because other releases, a node that is catching up, and a faulty node omit fields. A node
  * that is catching up reports `accepted`, `prepared` and `committed` as plain indexes. Other releases may add fields.
  */
 export type ReportedFields = Reported<typeof REPORT> & JsonFields;

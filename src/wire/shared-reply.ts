@@ -1,8 +1,7 @@
 /**
  * C10: one signature for the results of all requests of an entry. Each client gets its own results, and their path to
  * the signed root of a Merkle tree.
- * A shared reply is sent as a ReadReply with a nonce that no query uses, and not as a new kind of frame. Processes of
- * earlier releases that share the client key may receive it, too (C13), and would close the link on an unknown kind.
+ * A shared reply is sent as a ReadReply with a nonce that no query uses.
  */
 import { decode, DecodeError, type DecodeResult } from '../base/binary.ts';
 import { encode, list, struct, u16, type Codec } from '../base/codec.ts';

@@ -45,7 +45,7 @@ export interface Cluster {
   /** The proofs of `epochs`, for clients. */
   readonly proofs: readonly EpochProof[];
   readonly participants: ReadonlyMap<string, Participant>;
-  /** M7: whether nodes sign LinkFrames. Otherwise their content travels bare, as between earlier releases. */
+  /** M7: whether nodes sign LinkFrames. Otherwise their content travels bare, so that a row can change it. */
   readonly hasLinkFrames?: boolean;
 }
 

@@ -19,8 +19,8 @@ export interface ExchangeOptions {
   readonly content?: string;
   /** Narrows the messages of the exchange. It has the first one of each sender. */
   readonly where?: (message: Message) => boolean;
-  /** Replaces each message by what a node of an earlier release would send. */
-  readonly asEarlierRelease?: (message: Message, cluster: Cluster) => Hop;
+  /** Replaces each message by one that only a faulty node would send. */
+  readonly rewrite?: (message: Message, cluster: Cluster) => Hop;
   /** Other messages that the receiver needs, and so still gets. */
   readonly needs?: (message: Message) => boolean;
   /** The messages with which the receiver reacts, if they are among `INQUIRIES`, or the receiver is a client. */
@@ -105,10 +105,10 @@ export class Exchange {
   }
 
   #asSent(messages: readonly Message[]): readonly Message[] {
-    const { asEarlierRelease } = this.#options;
-    if (asEarlierRelease === undefined) return messages;
+    const { rewrite } = this.#options;
+    if (rewrite === undefined) return messages;
     const change = (each: Message): Hop =>
-      each.statement.kind === this.kind ? asEarlierRelease(each, this.cluster) : each.hop;
+      each.statement.kind === this.kind ? rewrite(each, this.cluster) : each.hop;
     return this.#messagesIn(messages.map(change));
   }
 

@@ -27,8 +27,6 @@ import { flipped, otherValues, type Comparison, type Trial, type Variation } fro
 
 export interface HandshakeOptions {
   readonly to: LinkSide;
-  /** L5: the acceptor's link version. */
-  readonly linkVersion?: number;
   readonly hasTls?: true;
 }
 
@@ -54,7 +52,7 @@ const DIALED = FOLLOWER;
 /** Returns whether the receiver has a link. */
 function shakeHands(cluster: Cluster, options: HandshakeOptions, changes: Changes): boolean {
   const { genesis, context, epochs, proofs } = cluster;
-  const { to, linkVersion, hasTls } = options;
+  const { to, hasTls } = options;
   const { client: name = CLIENT, acceptor: self = DIALED, transit = (frame) => frame } = changes;
   const channel = hasTls ? 'cc'.repeat(32) : null;
   const nonceByteOf = (side: LinkSide): number => (side === to && changes.nonceByte) || 0x11;
@@ -66,7 +64,7 @@ function shakeHands(cluster: Cluster, options: HandshakeOptions, changes: Change
   };
   const nonce = nonceByteOf('acceptor').toString(16).repeat(32);
   const acceptor = new HandshakeAcceptor(
-    { clusterId: context.clusterId, self: self as NodeId, nonce, channel, linkVersion },
+    { clusterId: context.clusterId, self: self as NodeId, nonce, channel },
     {
       sign: (bytes) => signAs('acceptor')(bytes, participant(cluster, self).secretKey),
       ...epochs.copy().forHandshakes(context, { ed25519 }),

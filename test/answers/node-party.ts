@@ -3,11 +3,9 @@ import type { MemoryLevel } from 'memory-level';
 import { WITHOUT_SEND_QUEUES } from '../../scripts/lib/protocol/links.ts';
 import { utf8 } from '../../src/base/bytes.ts';
 import { Random } from '../../src/base/random.ts';
-import { LINK_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import type { EpochHistory } from '../../src/crypto/epochs.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
-import type { PeerAnnouncement } from '../../src/network/announcements.ts';
 import type { Connection } from '../../src/network/connection.ts';
 import { PeerTraffic } from '../../src/network/peer-traffic.ts';
 import { SignedLink } from '../../src/network/signed-link.ts';
@@ -22,6 +20,7 @@ import { openInMemoryStorage } from '../../src/storage/memory-storage.ts';
 import { NodeKeys } from '../../src/storage/node-keys.ts';
 import type { NodeStorage } from '../../src/storage/node-storage.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
+import type { Announcement } from '../../src/wire/link-frame.ts';
 import { keyValueAndEtcdMachine } from '../../scripts/sim/simulator/combined-machine.ts';
 import { DEFAULT_SNAPSHOT_SIZES } from '../../src/replica/snapshots/ports.ts';
 import {
@@ -36,6 +35,11 @@ import {
   type PartyDeps,
 } from './cluster.ts';
 
+const BARE_LINK = {
+  wrap: (frame: Uint8Array) => frame,
+  open: (frame: Uint8Array) => ({ type: 'accepted', frame }),
+} as unknown as SignedLink;
+
 export class NodeParty {
   readonly data: NodeStorage;
   readonly knownEpochs: EpochHistory;
@@ -43,7 +47,7 @@ export class NodeParty {
   host!: ReplicaHost;
   readonly #deps: PartyDeps;
   readonly #traffic = new Map<string, PeerTraffic>();
-  readonly #announcements: PeerAnnouncement[] = [];
+  readonly #announcements: Announcement[] = [];
 
   private constructor(data: NodeStorage, deps: PartyDeps) {
     this.data = data;
@@ -124,7 +128,6 @@ export class NodeParty {
     const { self, keys } = this.data;
     const nonceOf = (a: string, b: string): string => context.digest(utf8(a + b));
     const session = {
-      linkVersion: LINK_VERSION,
       boundKey: null,
       ownNonce: nonceOf(self, peer),
       remoteNonce: nonceOf(peer, self),
@@ -137,10 +140,11 @@ export class NodeParty {
         return true;
       },
     };
-    const link = hasLinkFrames ? new SignedLink({ self, peer, session }, deps) : null;
+    const link = hasLinkFrames ? new SignedLink({ self, peer, session }, deps) : BARE_LINK;
     const traffic = new PeerTraffic(connection as Connection, link, {
       frame: (frame) => this.host.peerFrame(peer, frame),
       announced: (announced) => this.#announcements.push(announced),
+      namedMachine: () => undefined,
       malformed: () => undefined,
       charge: () => undefined,
     });
@@ -150,7 +154,6 @@ export class NodeParty {
 
   connected(peer: string): void {
     this.host.peerConnected(peer as NodeId);
-    this.host.peerTakesSnapshots(peer as NodeId);
   }
 
   announceTo(peer: string): void {

@@ -66,19 +66,8 @@ test('selectAttacks finds all attacks, and refuses unknown names', () => {
   expect(() => attackNamed('all')).toThrow(RangeError);
 });
 
-test('dear-requests is an alias of expensive-requests', () => {
-  const attack = attackNamed('dear-requests');
-  expect(attack.name).toBe('expensive-requests');
-  expect(selectAttacks('dear-requests')).toEqual([attack]);
-  expect(selectAttacks('dear-requests expensive-requests')).toEqual([attack]);
-});
-
-test('an attack of the simulator has the same name in the lab, and former names work in both', () => {
+test('an attack of the simulator has the same name in the lab', () => {
   for (const attack of LAB_ATTACKS)
     for (const [first] of 'tangaroa' in attack ? [attack.tangaroa, attack.raft ?? []] : [])
       if (typeof first === 'string') expect(first).toBe(attack.name);
-  expect([attackNamed('ghost').name, getAttackByName('ghost').name]).toEqual([
-    'dead-leader',
-    'dead-leader',
-  ]);
 });

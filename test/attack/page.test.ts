@@ -126,11 +126,3 @@ describe('curves', () => {
     wellFormed(htmlReport([makeLabReport([])]));
   });
 });
-
-test('a renamed attack is shown once beside a report that has its earlier name', () => {
-  const named = (name: string) =>
-    makeLabReport([makeAttackResult({ ...OUTSIDER_ATTACK, name }, [makeRound()])]);
-  const page = htmlReport([named('expensive-requests'), named('dear-requests')]);
-  expect(page.match(/class="attack"/gu)).toHaveLength(1);
-  expect(page.match(/class="outcome"/gu)).toHaveLength(2);
-});

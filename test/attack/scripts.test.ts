@@ -202,12 +202,6 @@ test('a script can lie about reads, and is outvoted', async () => {
   expect((await simulate(saved(scriptWith(hook)))).trace).toContain('changes read-reply');
 });
 
-test('mapResults leaves the default of a second parameter alone, as in scripts for 0.16.0', async () => {
-  const hook = `onReply(m, _, node) { node.mapResults(m, (bytes, at = 0) => void node.log('changes byte ' + at)); }`;
-  const { trace } = await simulate(saved(scriptWith(hook)));
-  expect(new Set(trace.match(/changes byte \S+/gu))).toEqual(new Set(['changes byte 0']));
-});
-
 test.for(PROTOCOL_NAMES)(
   'mapResults names the command or query of each result in %s',
   async (protocol) => {

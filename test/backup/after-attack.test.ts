@@ -1,5 +1,5 @@
 /**
- * B4, B5: follows "Upgrade to 0.10.0" in docs/CHANGELOG.md.
+ * B4, B5: follows "Logs from before 0.10.0" in docs/upgrading.md.
  *
  * The archive has the directories of three honest nodes of 0.9.0, without keys. Their leader, node1, made them commit
  * two unsigned puts of `owner` in entry 5. It then halted all three with a forged election for term 1000.

@@ -26,6 +26,7 @@ import { checkNodeSuspended, type NodeUnderDiagnosis } from '../../src/cli/docto
 import type { DoctorFinding } from '../../src/cli/doctor/finding.ts';
 import { checkOpenFiles } from '../../src/cli/doctor/system.ts';
 import { ZERO_HASH, type Epoch, type NodeId } from '../../src/consensus/model/ids.ts';
+import { nonceWithLinkVersion } from '../../src/crypto/handshake.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { startNode, type RunningNode } from '../../src/server/node.ts';
 import { openDataDirectory } from '../../src/storage/data-directory.ts';
@@ -192,7 +193,7 @@ test('doctor finds a clock that differs from most others, and invalid files', as
     server.on('connection', (socket) =>
       socket.once('message', () => {
         const id = `node${at + 2}` as NodeId;
-        const nonce = 'ab'.repeat(32);
+        const nonce = nonceWithLinkVersion({ nonce: 'ab'.repeat(32) });
         socket.send(encodeHandshake({ kind: 'challenge', id, nonce, epoch: 0 as Epoch }));
       }),
     );

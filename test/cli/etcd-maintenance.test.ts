@@ -12,14 +12,8 @@ const YES = { maintainsEtcd: true };
 test.for<[string, Record<string, object>, string[]]>([
   ['a node that may write all keys runs', { n3: YES }, []],
   ['each prefix has its node', { n1: YES, n2: YES }, []],
-  ['a node of an earlier release has a port', { n3: { etcd: ['h:2379'] } }, []],
   ['no node answers', {}, []],
-  ['a node of an earlier release has no port', { n3: {} }, [COMPACTS, ENDS]],
-  [
-    'the others refuse its client',
-    { n3: { etcd: ['h:1'], ownClient: { cutOff: 'n1' } } },
-    [COMPACTS, ENDS],
-  ],
+  ['a node is still starting', { n3: {} }, [COMPACTS, ENDS]],
   ['the node cannot use its client', { n3: { maintainsEtcd: false } }, [COMPACTS, ENDS]],
   ['the node of a prefix is down', { n1: YES }, ['locks below "beta/",']],
   ['the compactors are down', { n2: YES }, [COMPACTS, 'locks below "acme/",']],

@@ -279,21 +279,12 @@ describe('status', () => {
     const told = (...releases: readonly (string | undefined)[]): readonly string[] =>
       statusNotes(view(IDS.map((id, at) => report(id, { release: releases[at] }))), RUN);
     expect(told('0.4.0', undefined, '0.4.0', undefined)).toContain(
-      'different releases: n1 and n3 run 0.4.0; n2 and n4 run an earlier one',
+      'different releases: n1 and n3 run 0.4.0; n2 and n4 run an unknown one',
     );
     expect(told('0.4.0', '0.4.0', '0.4.0', '0.4.0')).toContain(
       'all nodes that answer run release 0.4.0',
     );
     expect(told().join()).not.toContain('release');
-  });
-
-  test('A9: the status names the deadline of a node that is not upgraded', () => {
-    const clockMs = Date.UTC(2027, 0, 1);
-    const upgrade = { outdated: ['n4'], deadlineMs: clockMs + 600_000 };
-    const reports = IDS.map((id) => report(id, { clockMs, upgrade }));
-    expect(statusNotes(view(reports), RUN).join()).toContain(
-      'upgrade it by 2027-01-01 00:10:00 UTC',
-    );
   });
 
   test('W1: the status names nodes that serve no etcd clients, and a client certificate that expires', () => {

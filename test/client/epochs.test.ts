@@ -60,24 +60,6 @@ describe('C3: matching answers of f+1 nodes count only within one epoch', () => 
     cluster.hearAll();
     expect((await clock.until(answer)).verified).toBe(false);
   });
-
-  test('whether nodes support per-process sessions', async () => {
-    const cluster = new FakeCluster();
-    const client = cluster.client();
-    // All nodes have reported that they support sessions, and then a node of an earlier release became a member.
-    await cluster.clock.advance(1_000);
-    cluster.enter({});
-    cluster.takesSessions = false;
-    cluster.node(4).takesSessions = true;
-    cluster.mute(1);
-    const answer = client.put('a', '1');
-    await cluster.clock.advance(100);
-    cluster.hearAll();
-    await cluster.until(answer);
-    const [request] = cluster.nodes.flatMap(({ requests }) => requests);
-    expect(request).toBeDefined();
-    expect(request?.statement.session).toBe(undefined);
-  });
 });
 
 test('G5: a client that missed five epochs follows by their proofs, if it still knows one node', async () => {

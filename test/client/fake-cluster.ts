@@ -64,8 +64,6 @@ export class FakeCluster {
   channel: string | null = null;
   /** C10: whether each entry has the requests of many clients. */
   isCrowded = false;
-  /** C2: false if some nodes are of an earlier release. */
-  takesSessions = true;
   /** Whether nodes report that they have links to each other. */
   isLinked = true;
   readonly #waiting = new Map<Hash, ClientRequest>();

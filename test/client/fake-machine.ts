@@ -62,7 +62,7 @@ export class FakeMachine extends KeyValueModel {
     return this.clients.get(client)?.numbers ?? { acknowledged: 0n, executed: 0n };
   }
 
-  /** Uses numbers like another process with the same key, or like a program of an earlier release. */
+  /** Uses numbers like other processes with the same key, with and without a session of their own. */
   useUpTo(number: bigint, client: string): void {
     const used = { client, role: 'writer', first: number, acknowledged: number - 1n };
     for (const session of [undefined, 'another process'])

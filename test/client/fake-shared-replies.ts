@@ -3,18 +3,9 @@ import { utf8 } from '../../src/base/bytes.ts';
 import type { SharedReply } from '../../src/consensus/model/message.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import type { NodeSigner } from '../../src/crypto/sign.ts';
-import { decodeReplyModeQuery, type ReplyMode } from '../../src/wire/early-reply.ts';
+import type { ReplyMode } from '../../src/wire/early-reply.ts';
 import { inclusionProof, merkleRootOf, buildMerkleTree } from '../../src/wire/hash-tree.ts';
 import { replyLeafHash } from '../../src/wire/shared-reply.ts';
-
-/**
- * The reply mode that a query asks for. `shares` is false for a node of an earlier release, which does not know all
- * modes.
- */
-export function requestedReplyMode(query: Uint8Array, shares: boolean): ReplyMode | null {
-  const wish = decodeReplyModeQuery(query);
-  return shares || !wish?.includes('ared') ? wish : null;
-}
 
 /** `wasAsked`: whether the client has sent the request to this node. */
 export function chooseReplyKind(

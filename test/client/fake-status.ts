@@ -26,12 +26,7 @@ export function statusOf(node: FakeNode, cluster: FakeCluster): Uint8Array {
   };
   const ids = [...node.evidence.map((body) => idOfEvidence(body, cluster)), ...node.evidenceLie];
   const evidence = ids.map((id) => ({ id, culprit: 'n4' }));
-  const features = {
-    takesSessions: node.takesSessions ?? cluster.takesSessions,
-    ...(node.knowsPrefixes && { knowsPrefixes: true }),
-    ...(node.knowsExchanges && { knowsExchanges: true }),
-    ...(node.knowsSealing && { knowsSealing: true }),
-  };
+  const features = {};
   const said = { id: node.id, role: node.role, epoch: node.epoch, term, leader };
   const applied = { index: cluster.machine.index };
   const links = cluster.genesis.configuration.voters.map((peer) => ({

@@ -5,8 +5,10 @@ import { decodeReadQuery } from '../../src/wire/read-query.ts';
 export class FakeWaitingReads {
   readonly #answer: (read: ReadRequest) => void;
   #reads: ReadRequest[] = [];
-  /** False for nodes of earlier releases, which do not support such queries. */
-  isKnown = true;
+  /** If false, the node answers at once, as one does whose wait has timed out. */
+  waits = true;
+  /** If false, the node answers with an error, as one does that has no ReadIndex. */
+  hasReadIndex = true;
 
   constructor(answer: (read: ReadRequest) => void) {
     this.#answer = answer;
@@ -15,11 +17,11 @@ export class FakeWaitingReads {
   /** Answers a query now, or once the cluster has applied its entry. */
   ask(read: ReadRequest, applied: number): void {
     const decoded = decodeReadQuery(read.query);
-    if (this.isKnown && decoded.type === 'read-index')
+    if (this.hasReadIndex && decoded.type === 'read-index')
       return this.#answer({ ...read, query: decoded.query });
-    if (!this.isKnown || decoded.type !== 'awaited') return this.#answer(read);
+    if (decoded.type !== 'awaited') return this.#answer(read);
     const { since, query } = decoded.awaited;
-    if (since > applied) this.#reads.push(read);
+    if (this.waits && since > applied) this.#reads.push(read);
     else this.#answer({ ...read, query });
   }
 

@@ -43,10 +43,10 @@ test('waiting reads go to the leader as one ReadIndex query, and write no entry'
   expect([readIndexQueries(cluster), cluster.machine.index]).toEqual([[1, 0, 0, 0], index]);
 });
 
-test('if the node runs an earlier release, a read goes through the log at once, and so does the next', async () => {
+test('if the node answers with an error, a read goes through the log at once, and so does the next', async () => {
   const { cluster, client, clock } = await ofRaft();
   await clock.until(client.put('a', '1'));
-  cluster.leader.waiting.isKnown = false;
+  cluster.leader.waiting.hasReadIndex = false;
   const index = BigInt(cluster.machine.index);
   for (const entries of [1n, 2n])
     expect(await clock.until(client.get('a'), 50)).toMatchObject({

@@ -51,7 +51,7 @@ test('L1: a running gateway, and a node and a client that are offline, follow th
   expect(await gateway.get('acme/a')).toBe('2');
 });
 
-test('L1: a client of an earlier release is told to upgrade', async () => {
+test('L1: a browser without TLS is told what it needs', async () => {
   const { clusterId, configuration } = cluster.genesis;
   const ws = new WebSocket(`ws://${configuration.members[0]?.address}/`);
   await once(ws, 'open');
@@ -64,7 +64,7 @@ test('L1: a client of an earlier release is told to upgrade', async () => {
   ws.send(encodeHandshake({ kind: 'hello', version: PROTOCOL_VERSION, clusterId, ...own }));
   const [frame] = (await once(ws, 'message')) as [Buffer];
   ws.terminate();
-  expect(JSON.stringify(decodeHandshake(frame))).toContain('encrypted: upgrade to release 0.4.0');
+  expect(JSON.stringify(decodeHandshake(frame))).toContain('encrypted. A browser needs wss');
 });
 
 test('W14: a certificate counts while the key that has signed it is listed', async () => {

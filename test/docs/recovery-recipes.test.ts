@@ -115,7 +115,6 @@ test.for([
 
 test.for([
   ['docs/sharing.md', /seal values(?= acme\/ +# acme[:,])|change set --sealed(?= acme\/ +#)/gu],
-  ['docs/CHANGELOG.md', /(?<=If you seal values:.*`)(?:seal values|change set --sealed)/gu],
 ] as const)('the steps of %s seal what a program writes between them', async ([page, pattern]) => {
   await using stage = await BackupFixture.make(1);
   await stage.start('old', NODE);

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
+import { METERED_KEY } from '../../src/machine/layout.ts';
 import {
   EtcdMachineFixture,
   put as etcdPut,
@@ -15,7 +16,6 @@ import {
   memoryDatabase,
   open,
   put,
-  reopen,
   request,
   resultKind,
   resultsOf,
@@ -51,7 +51,7 @@ async function flood(isMetered: boolean) {
     isMetered,
   });
   const [alice = [], bob = []] = outcomes.map((outcome) => resultsOf(outcome).map(resultKind));
-  return { alice, bob, hasMeteredEntries: (await reopen(database)).hasMeteredEntries };
+  return { alice, bob, isMarked: database.getSync(METERED_KEY) !== undefined };
 }
 
 test('A7, A8: commands beyond the bytes of a metered entry are busy, but another client has its reserve', async () => {
@@ -62,7 +62,7 @@ test('A7, A8: commands beyond the bytes of a metered entry are busy, but another
       ...Array<string>(40 - fitting).fill('busy'),
     ],
     bob: ['transaction'],
-    hasMeteredEntries: true,
+    isMarked: true,
   });
 });
 
@@ -70,7 +70,7 @@ test('A9: an entry that is not metered counts no bytes', async () => {
   expect(await flood(false)).toEqual({
     alice: Array<string>(40).fill('transaction'),
     bob: ['transaction'],
-    hasMeteredEntries: false,
+    isMarked: false,
   });
 });
 

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
+import { FIRST_PROCESS_SESSION_KEY } from '../../src/machine/layout.ts';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import {
   ALICE,
@@ -142,12 +143,14 @@ test('C1: the entry that removes a client deletes all its sessions', async () =>
   expect(left).toEqual([0, 2, 3]);
 });
 
-test('the state shows whether an earlier release could still read the log', async () => {
+test('the state marks the first entry with a session of a process, because stored digests cover that record', async () => {
   await applyRequest(machine, of(undefined, 1n));
-  expect(machine.hasProcesses).toBe(false);
+  expect(database.getSync(FIRST_PROCESS_SESSION_KEY)).toBeUndefined();
   await applyRequest(machine, of(ONE, 1n));
-  expect(machine.hasProcesses).toBe(true);
-  expect((await reopen(database)).hasProcesses).toBe(true);
+  const mark = database.getSync(FIRST_PROCESS_SESSION_KEY);
+  expect(mark).toBeDefined();
+  await applyRequest(await reopen(database), of(ONE, 2n));
+  expect(database.getSync(FIRST_PROCESS_SESSION_KEY)).toEqual(mark);
 });
 
 test('every request is executed once, whichever is repeated, at any time', async () => {

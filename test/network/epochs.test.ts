@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
-import { peersWithoutFeature } from '../../src/replica/features.ts';
 import { until } from '../support/wait.ts';
 import {
   initiator,
@@ -108,16 +107,6 @@ describe('G6: a node that enters an epoch', () => {
     await until(() => isUp(beta, DELTA) && isUp(delta, BETA));
   });
 
-  it('G3: lets no removed node block a feature by posing as an earlier release', async () => {
-    const epochs = epochsAfter();
-    const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
-    const gamma = await stage.join(beta, { role: 'peer', id: GAMMA, linkVersion: 0 });
-    expect(peersWithoutFeature('encryption', beta)).toEqual([GAMMA]);
-    beta.links.enter(nextProof(epochs, WITHOUT_GAMMA));
-    expect(peersWithoutFeature('encryption', beta)).toEqual([]);
-    gamma.ws.close();
-  });
-
   it('G8: keeps the link of a removed node, and forgets the node when the link ends', async () => {
     const epochs = epochsAfter();
     const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
@@ -166,7 +155,7 @@ describe('L1: a key that was rotated', () => {
     const epochs = epochsAfter(joint);
     const beta = await stage.node('beta', LOOPBACK, undefined, epochs);
     const thief = await stage.open(beta);
-    const claim = { role: 'peer', id: GAMMA, linkVersion: 0 } as const;
+    const claim = { role: 'peer', id: GAMMA } as const;
     await thief.prove(initiator(beta, claim, 'gamma', epochs.copy()));
     epochs.add(nextProof(epochs, { target: null, members: replaced }));
     thief.send(Uint8Array.of(3));

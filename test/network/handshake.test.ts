@@ -7,6 +7,7 @@ import {
   type HandshakeFrame,
 } from '../../src/consensus/model/handshake.ts';
 import type { ClusterId, Epoch, NodeId } from '../../src/consensus/model/ids.ts';
+import { nonceWithLinkVersion } from '../../src/crypto/handshake.ts';
 import { makeAcceptor, makeInitiator, feedFrames, runHandshake } from './handshakes.ts';
 import {
   CLIENT,
@@ -89,7 +90,7 @@ describe('L1: a handshake', () => {
     const asClient = makeInitiator({ role: 'client' }).receive({
       kind: 'challenge',
       id: 'beta' as NodeId,
-      nonce: sha256('acceptor'),
+      nonce: nonceWithLinkVersion({ nonce: sha256('acceptor') }),
       epoch: 0 as Epoch,
     });
     for (const [frames, nonce] of [

@@ -10,6 +10,7 @@ import {
   type HandshakeFrame,
 } from '../../src/consensus/model/handshake.ts';
 import type { Epoch, NodeId } from '../../src/consensus/model/ids.ts';
+import { nonceWithLinkVersion } from '../../src/crypto/handshake.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { isLinkFrame } from '../../src/wire/link-frame.ts';
 import { until } from '../support/wait.ts';
@@ -168,7 +169,7 @@ describe('L2: links between peers', () => {
   const challenge = {
     kind: 'challenge',
     id: BETA,
-    nonce: '00'.repeat(32),
+    nonce: nonceWithLinkVersion({ nonce: '00'.repeat(32) }),
     epoch: 99 as Epoch,
   } as const;
   it.each<[string, readonly HandshakeFrame[]]>([

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Clock } from '../../src/replica/ports.ts';
 import { systemClock } from '../../src/platform/clock.ts';
-import { once, until } from '../support/wait.ts';
+import { until } from '../support/wait.ts';
 import { useNetworkFixture, type NetworkFixture, type NetworkTestNode } from './harness.ts';
 import { LOOPBACK } from '../../scripts/lib/fixtures/handshakes.ts';
 
@@ -36,16 +36,4 @@ test('N2: a wrong clock is logged once by its own node and by the others', async
     expect(lines[0]?.includes("this node's clock is wrong")).toBe(node === beta);
     expect(node.links.clocks.late).toMatchObject([{ node: 'beta' }]);
   }
-});
-
-test('a pong of another length has no time in it', async () => {
-  const gamma = await stage.node('gamma', LOOPBACK, clockAhead(0));
-  const end = await stage.join(gamma, { role: 'peer', id: 'alpha', linkVersion: 0 });
-  for (let at = 0; at < 10; at++) end.ws.pong(new Uint8Array(at % 2 === 0 ? 5 : 7));
-  end.ws.ping();
-  await once(end.ws, 'pong');
-  expect(aboutClocks(gamma)).toEqual([]);
-  // With six bytes, the time would be in 1970.
-  for (let at = 0; at < 10; at++) end.ws.pong(new Uint8Array(6));
-  await until(() => aboutClocks(gamma).length > 0);
 });

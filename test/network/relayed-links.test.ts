@@ -36,19 +36,15 @@ describe('L1: a node of an encrypted cluster', () => {
     await expect(stage.open(node, true, relay)).rejects.toThrow(/socket hang up|ECONNRESET/u);
   });
 
-  it.each([0, 1])(
-    'L1: sends a browser of link version %i the proofs that it lacks, and accepts it when it dials again',
-    async (linkVersion) => {
-      const { node, dial } = await startWithCertificate();
-      const known = epochsAfter();
-      const prove = async () =>
-        (await dial()).prove(initiator(node, { linkVersion }, undefined, known));
-      await expect(prove()).rejects.toThrow('the links of this cluster are encrypted');
-      expect([node.links.counts.clients, known.configuration.encrypted]).toEqual([0, true]);
-      await prove();
-      expect(node.links.counts.clients).toBe(1);
-    },
-  );
+  it('L1: sends a browser the proofs that it lacks, and accepts it when it dials again', async () => {
+    const { node, dial } = await startWithCertificate();
+    const known = epochsAfter();
+    const prove = async () => (await dial()).prove(initiator(node, {}, undefined, known));
+    await expect(prove()).rejects.toThrow('the links of this cluster are encrypted');
+    expect([node.links.counts.clients, known.configuration.encrypted]).toEqual([0, true]);
+    await prove();
+    expect(node.links.counts.clients).toBe(1);
+  });
 
   it('L1: closes a link without the channel binding that was dialed before the change', async () => {
     const epochs = epochsAfter();

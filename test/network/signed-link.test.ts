@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { chainHasher } from '../../src/consensus/model/entry.ts';
 import type { Hash, NodeId } from '../../src/consensus/model/ids.ts';
 import { STATEMENT_CODE } from '../../src/consensus/model/signing.ts';
-import { encodePongs } from '../../src/network/announcements.ts';
 import { SignedLink } from '../../src/network/signed-link.ts';
 import { nativeDigest as digest } from '../../src/platform/native-crypto.ts';
 import { decodeAnnouncement, encodeAnnouncement } from '../../src/wire/link-frame.ts';
@@ -45,7 +44,7 @@ function endOf(
     epochs = epochsAfter(),
   } = {},
 ): SignedLink {
-  const session = { linkVersion: 1, ownNonce, remoteNonce, boundKey: null };
+  const session = { ownNonce, remoteNonce, boundKey: null };
   return new SignedLink({ self, peer, session }, { ...handshakeDeps(key, epochs), context });
 }
 
@@ -119,8 +118,8 @@ describe('M7: the links of a node', () => {
   useNetworkFixture((fresh) => (stage = fresh));
 
   /** Connects to the node as alpha, and returns the socket with a function that waits until the node has read all. */
-  async function connect(node: NetworkTestNode, linkVersion: number) {
-    const side = initiator(node, { role: 'peer', id: alpha, linkVersion });
+  async function connect(node: NetworkTestNode) {
+    const side = initiator(node, { role: 'peer', id: alpha });
     const end = await stage.open(node);
     await end.prove(side);
     const { ownNonce, remoteNonce } = end.session!;
@@ -132,8 +131,6 @@ describe('M7: the links of a node', () => {
     };
     return { end, flush, link: endOf(alpha, beta, { ownNonce, remoteNonce }) };
   }
-  const featuresAt = (node: NetworkTestNode): readonly string[] =>
-    [...(node.links.peers().get(alpha)?.knows ?? [])].sort();
 
   it('M7: carry snapshot frames and announcements between two nodes', async () => {
     const receiver = await stage.node(beta);
@@ -157,15 +154,15 @@ describe('M7: the links of a node', () => {
 
   it('K6: accuse nobody when they close to get a new handshake', async () => {
     const node = await stage.node(beta);
-    const { end } = await connect(node, 1);
+    const { end } = await connect(node);
     node.links.closePeer(alpha, 'reconnecting', 'reconnect');
     expect((await end.closed).reason).toBe('reconnecting');
     expect(node.log.filter((line) => line.includes('peer-closed'))).toEqual([]);
   });
 
-  it('M7: send no pongs and only signed announcements to a peer of this release', async () => {
+  it('M7: send no pongs and only signed announcements', async () => {
     const node = await stage.node(beta, LOOPBACK, new SteppedClock());
-    const { end, link } = await connect(node, 1);
+    const { end, link } = await connect(node);
     await until(() => end.envelopes.length > 0);
     const opened = link.open(end.envelopes[0]!);
     expect(opened.type === 'accepted' && decodeAnnouncement(opened.frame)).toEqual({
@@ -177,7 +174,7 @@ describe('M7: the links of a node', () => {
 
   it('M7: close when an unsigned snapshot frame arrives, which the host never sees', async () => {
     const node = await stage.node(beta);
-    const { end } = await connect(node, 1);
+    const { end } = await connect(node);
     end.send(WANT_PART);
     expect((await end.closed).reason).toBe('a frame of type 26 is not signed');
     expect(node.peerFrames).toEqual([]);
@@ -185,8 +182,8 @@ describe('M7: the links of a node', () => {
 
   it('M7: ignore pongs, repeated frames, and the frames of an earlier link', async () => {
     const node = await stage.node(beta, LOOPBACK, new SteppedClock());
-    const earlier = await connect(node, 1);
-    const { end, flush, link } = await connect(node, 1);
+    const earlier = await connect(node);
+    const { end, flush, link } = await connect(node);
     const own = [
       encodeAnnouncement(announcement(1)),
       WANT_PART,
@@ -195,7 +192,7 @@ describe('M7: the links of a node', () => {
     const sent = own.map((frame) => link.wrap(frame));
     const old = [...own, ...own.toReversed()].map((frame) => earlier.link.wrap(frame));
     for (const frame of [...sent, ...sent.toReversed(), ...old]) end.send(frame);
-    for (const payload of encodePongs(announcement(3))) end.ws.pong(payload);
+    end.ws.pong(encodeAnnouncement(announcement(3)));
     await flush();
     expect(node.links.adminPortOf(alpha)).toBe(2);
     expect(node.peerFrames).toEqual([{ from: alpha, bytes: WANT_PART }]);
@@ -203,28 +200,24 @@ describe('M7: the links of a node', () => {
 
   describe('A10: the name of a state machine', () => {
     const named = (name: string) => encodeAnnouncement({ kind: 'machine', name });
-    async function listen(linkVersion: number) {
+    async function listen() {
       const node = await stage.node(beta, LOOPBACK, new SteppedClock());
       const heard: unknown[] = [];
       node.links.machineNames = { own: 'own-1', onPeer: (...all) => void heard.push(all) };
-      return { heard, ...(await connect(node, linkVersion)) };
+      return { heard, ...(await connect(node)) };
     }
     const fromAlpha = (name: string) => [alpha, memberOf(alpha).publicKey, name];
 
-    it.each([
-      [1, announcement(0)],
-      [2, { kind: 'machine', name: 'own-1' }],
-      [3, { kind: 'machine', name: 'own-1' }],
-    ])('A10: the first signed frame for link version %i is %o', async (linkVersion, value) => {
-      const { end, link } = await listen(linkVersion);
+    it('A10: is in the first signed frame', async () => {
+      const { end, link } = await listen();
       await until(() => end.envelopes.length > 0);
       const opened = link.open(end.envelopes[0]!);
       const decoded = opened.type === 'accepted' && decodeAnnouncement(opened.frame);
-      expect(decoded).toEqual({ ok: true, value });
+      expect(decoded).toEqual({ ok: true, value: { kind: 'machine', name: 'own-1' } });
     });
 
     it.each(['key-value', 'x'.repeat(64)])('A10: %s counts once', async (name) => {
-      const { heard, end, link, flush } = await listen(2);
+      const { heard, end, link, flush } = await listen();
       const sent = link.wrap(named(name));
       end.send(sent);
       end.send(sent);
@@ -233,38 +226,20 @@ describe('M7: the links of a node', () => {
     });
 
     it.each([
-      ['on a link of version 1', 1, [], []],
-      ['after another signed frame', 2, [WANT_PART], []],
-      ['after another name', 2, [named('first')], [fromAlpha('first')]],
-    ])('A10: closes the link %s', async (_, linkVersion, before, counted) => {
-      const { heard, end, link } = await listen(linkVersion);
+      ['after another signed frame', [WANT_PART], []],
+      ['after another name', [named('first')], [fromAlpha('first')]],
+    ])('A10: closes the link %s', async (_, before, counted) => {
+      const { heard, end, link } = await listen();
       for (const frame of [...before, named('late')]) end.send(link.wrap(frame));
       expect((await end.closed).reason).toContain('only the first signed frame');
       expect(heard).toEqual(counted);
     });
 
     it.each(['', 'x'.repeat(65), 'a\n', 'a b', '../a', 'ä'])('A10: %j is refused', async (name) => {
-      const { heard, end, link } = await listen(2);
+      const { heard, end, link } = await listen();
       end.send(link.wrap(named(name)));
       expect((await end.closed).reason).toContain('invalid name of a state machine');
       expect(heard).toEqual([]);
     });
-  });
-
-  it('L5: take features from the handshake, and from pongs only after a downgrade to 0.6.0', async () => {
-    const node = await stage.node(beta, LOOPBACK, new SteppedClock());
-    await connect(node, 1);
-    const proven = featuresAt(node);
-    expect(proven).toContain('metering');
-    const { end, flush } = await connect(node, 0);
-    expect(featuresAt(node)).toEqual([]);
-    for (const payload of encodePongs(announcement(3))) end.ws.pong(payload);
-    end.send(WANT_PART);
-    await flush();
-    expect([featuresAt(node), node.links.adminPortOf(alpha)]).toEqual([proven, 3]);
-    expect(node.peerFrames).toEqual([{ from: alpha, bytes: WANT_PART }]);
-    node.links.sendToPeer(alpha, WANT_PART);
-    expect(await end.next()).toEqual(WANT_PART);
-    expect(end.pongs).toEqual(encodePongs(announcement(0)).map((each) => Uint8Array.from(each)));
   });
 });

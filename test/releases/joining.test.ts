@@ -1,5 +1,5 @@
 /**
- * A10: tests new nodes beside the voters of earlier releases, and the changelog's repair of a wrongly bound node.
+ * A10: tests the manual's repair of a wrongly bound node.
  *
  * @module-tag long
  */
@@ -7,12 +7,11 @@ import { execSync } from 'node:child_process';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
 import { startNode } from '../../src/library/index.ts';
+import { PeerTraffic } from '../../src/network/peer-traffic.ts';
 import { COUNTER_MACHINE } from '../backup/backup-fixture.ts';
 import { BLOCKS } from '../docs/blocks.ts';
 import { listNewNode } from '../server/machine/joining.ts';
-import { IS_FULL_SIZE } from '../support/size.ts';
 import { within } from '../support/wait.ts';
-import { buildRelease, EARLIER_VERSIONS } from './build-release.ts';
 
 const SLOW = { timeout: 1_200_000 };
 /** The test repairs the directories of the manual's example. */
@@ -48,42 +47,10 @@ function stepsFor(cluster: RealCluster) {
   return { tangaroa, replace, embed, expectOneState };
 }
 
-/** Later releases name their state machine, too. */
-const WITHOUT_NAMES = EARLIER_VERSIONS.slice(0, EARLIER_VERSIONS.indexOf('0.14.0'));
-
-test.for(WITHOUT_NAMES.filter((_, at, all) => IS_FULL_SIZE || at === 0 || at === all.length - 1))(
-  'A10: voters of %s link to a new node, but stop it only after their upgrade',
-  SLOW,
-  async (version) => {
-    using earlier = await buildRelease(version);
-    await using cluster = await RealCluster.make(4, [], earlier.program);
-    const { tangaroa, replace, embed, expectOneState } = stepsFor(cluster);
-    const old = ['node1', 'node3', 'node4'];
-    await Promise.all(old.map((id) => cluster.spawn(id, undefined, [], earlier.program).ready));
-    await cluster.start('node2');
-    await tangaroa('put', 'a', '1');
-
-    // The lower name dials, so this node both dials and accepts links of the earlier release.
-    await replace('node4', 'node2b');
-    const wrong = await embed('node2b');
-    await tangaroa('change', 'show', '--wait=2m');
-    await tangaroa('put', 'b', '2');
-    expect(wrong.status().state).toBe('running');
-
-    await cluster.end('SIGTERM', 'node1');
-    await cluster.start('node1');
-    await expect(within(wrong.stopped, 'the node to stop')).rejects.toThrow(
-      'Start it with tangaroa start',
-    );
-    await cluster.start('node2b');
-    await tangaroa('put', 'c', '3');
-    await expectOneState();
-    expect(cluster.accusations()).toEqual([]);
-  },
-);
-
-test("the manual's steps repair two voters that 0.13.0 bound wrongly", SLOW, async () => {
-  using earlier = await buildRelease('0.13.0');
+test("the manual's steps repair two voters that were bound wrongly", SLOW, async () => {
+  // A node that hears no names of state machines joins with any.
+  const silence = vi.spyOn(PeerTraffic.prototype, 'announceMachine').mockReturnValue();
+  onTestFinished(() => silence.mockRestore());
   await using cluster = await RealCluster.make();
   const { tangaroa, replace, embed, expectOneState } = stepsFor(cluster);
   const right = await Promise.all(cluster.nodes.map(embed));
@@ -98,13 +65,14 @@ test("the manual's steps repair two voters that 0.13.0 bound wrongly", SLOW, asy
   ] as const) {
     await count();
     await replace(old, id);
-    await cluster.spawn(id, undefined, [], earlier.program).ready;
+    await cluster.start(id);
     await within(right.find((node) => node.id === old)!.stopped, `${old} to leave`, 120_000);
   }
   expect(await cluster.run(['backup', 'backup', '--key=admin', '--timeout=1m'])).toMatchObject({
     code: 10,
   });
 
+  silence.mockRestore();
   const { text } = BLOCKS.find(
     (block) => block.place.includes('embedding') && block.text.includes('> machine'),
   )!;

@@ -82,29 +82,10 @@ test('a failed call is excused only if its timeout is below the advised one', as
   expect(world.clients.tallies[EXCUSES.shortTimeout]).toBeGreaterThan(0);
 });
 
-/** The leader keeps requests back. All nodes look like an old release to each other for two seconds. */
-async function startPosing(attack: string): Promise<SimCluster> {
-  const world = await start([attack, 'late-requests'], { formatVersion: 1, restartingPrograms: 4 });
-  world.network.announces = () => (world.scheduler.nowMs < 2_000 ? new Set() : undefined);
-  return world;
-}
-
-test('C6: the shared session is excused only beside a traitor that poses', async () => {
-  await expect((await startPosing('no-metering')).run(3_000)).rejects.toThrow('own sessions:');
-  const world = await startPosing('false-release');
-  await world.run(3_000);
-  expect(world.clients.tallies[EXCUSES.overwriteByPosing]).toBeGreaterThan(0);
-});
-
-test('S1: a leader that orders nothing is replaced, although it looks old to two distant voters', async () => {
-  const world = await start(['false-release', 'censor'], {
-    formatVersion: 1,
-    restartingPrograms: 1,
-  });
+test('S1: a leader that orders nothing is replaced, although two voters are distant from the client', async () => {
+  const world = await start(['censor'], { formatVersion: 1, restartingPrograms: 1 });
   const { network, clients } = world;
-  const distant = ['n3', 'n4'];
-  network.announces = (from, to) => (from === 'n1' && distant.includes(to) ? new Set() : undefined);
-  network.lagMs = new Map(distant.map((id) => [`${id}>${clients.honest[0]?.id}`, 20]));
+  network.lagMs = new Map(['n3', 'n4'].map((id) => [`${id}>${clients.honest[0]?.id}`, 20]));
   await world.run(60_000, () => world.elections.size > 1);
   expect(world.elections.size).toBe(2);
 });

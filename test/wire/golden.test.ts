@@ -82,16 +82,6 @@ const statements: readonly Statement[] = [
   },
   {
     kind: 'handshake',
-    role: 'client',
-    side: 'acceptor',
-    initiator: client,
-    acceptor: 'node-2' as NodeId,
-    initiatorNonce: '01'.repeat(32),
-    acceptorNonce: '02'.repeat(32),
-    epoch: epoch(1),
-  },
-  {
-    kind: 'bound-handshake',
     role: 'peer',
     side: 'initiator',
     initiator: 'node-1',
@@ -99,6 +89,8 @@ const statements: readonly Statement[] = [
     initiatorNonce: '01'.repeat(32),
     acceptorNonce: '02'.repeat(32),
     epoch: epoch(1),
+    acceptorEpoch: epoch(2),
+    version: 1,
     channel: 'ec'.repeat(32),
   },
 ];
@@ -112,14 +104,13 @@ test('M1: the statement of every kind has its layout', () => {
     {
       "append-entries": "000000000000000100000000000000030000000000000006a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a6a60000000000000008a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a8a80000000000000004",
       "append-entries-response": "000000000000000100000000000000030000000000000009a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a9a90000000000000007a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7a7",
-      "bound-handshake": "0000066e6f64652d31066e6f64652d32010101010101010101010101010101010101010101010101010101010101010102020202020202020202020202020202020202020202020202020202020202020000000000000001ecececececececececececececececececececececececececececececececec",
       "client-reply": "0000000000000001cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc00000000000000099d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d9d00000000000000075d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d5d",
       "client-request": "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc80000000000000000002cdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcdcd0000000000000005",
       "entries": "bdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbd",
       "evidence": "bdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbd",
       "fetch-entries": "bdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbd",
       "forward": "bdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbd",
-      "handshake": "01014063636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363636363066e6f64652d32010101010101010101010101010101010101010101010101010101010101010102020202020202020202020202020202020202020202020202020202020202020000000000000001",
+      "handshake": "0000066e6f64652d31066e6f64652d3201010101010101010101010101010101010101010101010101010101010101010202020202020202020202020202020202020202020202020202020202020202000000000000000100000000000000020001ecececececececececececececececececececececececececececececececec",
       "proof": "bdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbdbd",
       "read": "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e",
       "read-reply": "00000000000000010e0e0e0e0e0e0e0e0e0e0e0e0e0e0e0e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e9e000000000000000700000000000000085e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e",
@@ -163,8 +154,7 @@ test('M1: every kind has its own code in the signed bytes', () => {
       "15 client-reply",
       "16 read",
       "17 read-reply",
-      "18 handshake",
-      "24 bound-handshake",
+      "33 handshake",
     ]
   `);
 });

@@ -13,6 +13,7 @@ import { encodeBuiltInQuery } from '../../../src/machine/built-in-query.ts';
 import { openClient } from '../../../src/network/client-transport.ts';
 import { nativeDigest, bestNativeEd25519 } from '../../../src/platform/native-crypto.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
+import { HANDSHAKE_FRAME_CODE } from '../../../src/wire/handshake.ts';
 import { createWireContext } from '../../../src/wire/context.ts';
 import { encodeCommands, makeRequest } from '../../../src/wire/request.ts';
 import type { OutsiderContext } from '../attack.ts';
@@ -30,7 +31,7 @@ const POLL_MS = 20;
 
 /** The kinds of frames that a node may send to a client. None of them comes from the protocol between peers. */
 const CLIENTS_FRAMES: ReadonlySet<number | undefined> = new Set([
-  STATEMENT_CODE.handshake,
+  HANDSHAKE_FRAME_CODE,
   STATEMENT_CODE['client-reply'],
   STATEMENT_CODE['read-reply'],
   STATEMENT_CODE.refusal,

@@ -113,7 +113,7 @@ export const SIM_MODES: Readonly<Record<SimMode['name'], SimModeDefinition>> = {
     run: ({ play, plan }) => play((world) => runProgress(world, plan.progress as SimProgressPlan)),
   },
   covert: {
-    what: 'in every seed, traitors withhold their help, pose as old releases, or lie to ordinary programs, often without other faults',
+    what: 'in every seed, traitors withhold their help, or lie to ordinary programs, often without other faults',
     options: ['traitors', 'attacks', 'storm', 'without', 'shrink'],
     nodesMin: 4,
     plan: ({ storm, fixed, generator }) => drawCovertPlan(storm, fixed, generator),

@@ -14,6 +14,7 @@ import {
   type HelloFrame,
 } from '../../consensus/model/handshake.ts';
 import type { Epoch } from '../../consensus/model/ids.ts';
+import { nonceWithLinkVersion } from '../../crypto/handshake.ts';
 import { parseAddress } from '../../network/address.ts';
 import { probeNode } from '../../network/probe.ts';
 import { secureRandomBytes } from '../../platform/native-crypto.ts';
@@ -36,7 +37,7 @@ async function answersWithoutTls({ genesis, configuration }: ClusterFiles): Prom
     epoch: 0 as Epoch,
     clusterId: genesis.clusterId,
     id: configuration.clients[0]?.id ?? '',
-    nonce: toHex(secureRandomBytes(LINK_NONCE_BYTES)),
+    nonce: nonceWithLinkVersion({ nonce: toHex(secureRandomBytes(LINK_NONCE_BYTES)) }),
   };
   // The first answer cancels the other probes, so that the command does not wait for a node that is down.
   const answered = new AbortController();

@@ -84,7 +84,7 @@ function linkFault(
  * clock counts as wrong if it differs from those of most other voters, and of more than f.
  */
 function clockFault(node: NodeId, { clockMs }: StatusReport, view: ClusterView): string | null {
-  // A node of an earlier version does not report its time.
+  // A report that lacks the time reads as 0.
   if (clockMs === 0) return null;
   const { voters } = view.configuration;
   const offsetsMs = [...view.reports]

@@ -80,10 +80,7 @@ const derived = forEachKind((kind) => {
   return struct<object>({ kind: constant(kind), ...codecs });
 }) as unknown as Layouts;
 
-/**
- * This bit is set in a request's encoded `count` if a session id follows. Releases without sessions reject such a
- * count.
- */
+/** This bit is set in a request's encoded `count` if a session id follows. */
 const HAS_SESSION = 0x8000;
 
 export const STATEMENT_CODECS: Layouts = {

@@ -81,7 +81,7 @@ export interface RaftReadIndexResponse {
   readonly index: LogIndex | null;
 }
 
-/** The heartbeat of ReadIndex. It is a message of its own, because earlier releases fix the layout of AppendEntries. */
+/** The heartbeat of ReadIndex. */
 export interface RaftConfirmLeader {
   readonly kind: 'confirm-leader';
   readonly term: Term;

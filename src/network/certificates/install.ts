@@ -119,7 +119,7 @@ export async function installCertificate(
     .map(({ subject }) => quoteValue(subject));
 }
 
-/** The label of a PEM block that holds one root's signature over another root. Earlier releases ignore such blocks. */
+/** The label of a PEM block that holds one root's signature over another root. */
 const ENDORSEMENT_LABEL = 'TANGAROA TRUSTED ROOT';
 
 /**

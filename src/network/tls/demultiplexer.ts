@@ -136,8 +136,7 @@ export class TlsDemultiplexer {
     if (!(socket instanceof TLSSocket))
       return this.#options.plain
         ? null
-        : // The code is 'version', because a remote end without TLS may run an earlier release, which knows no newer code.
-          createRejectFrame(
+        : createRejectFrame(
             'version',
             'this node speaks TLS only: connect with the certificates of its cluster (NAME.answer or ca.pem)',
           );

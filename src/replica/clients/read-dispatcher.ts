@@ -46,7 +46,7 @@ export interface ReadDispatcherDeps
 const PAST_EPOCH =
   'this node has not yet confirmed the current epoch with its peers; ask another node';
 const MANY_READS = `this client has reached the limit of ${limits.readsPerClientMax} pending reads; wait for their answers`;
-/** After any error, also the `invalid-query` of earlier releases, the client orders its read in the log. */
+/** After any error, the client orders its read in the log. */
 const NO_READ_INDEX: Uint8Array = encodeError('busy');
 
 /** The reason for refusing a client that only a later epoch lists. */

@@ -3,18 +3,6 @@ import { FOLLOWER, LEADER, OTHER_FOLLOWER } from '../cluster.ts';
 import * as story from '../stories.ts';
 import type { Table } from './row.ts';
 
-const HANDSHAKE_FIELDS = [
-  'role',
-  'side',
-  'initiator',
-  'acceptor',
-  'initiatorNonce',
-  'acceptorNonce',
-  'epoch',
-] as const;
-
-const UNSIGNED_EPOCH = "earlier releases do not sign the acceptor's epoch (L5)";
-
 export const LINKS = {
   'link-frame': [
     {
@@ -49,7 +37,7 @@ export const LINKS = {
       free: { sequence: 'it need only be higher than the last (M7)' },
     },
   ],
-  'full-handshake': [
+  handshake: [
     {
       exchanges: {
         'an Answer': { to: 'acceptor' },
@@ -57,31 +45,18 @@ export const LINKS = {
         'an Answer over TLS': { to: 'acceptor', hasTls: true },
         'a Welcome over TLS': { to: 'initiator', hasTls: true },
       },
-      checked: [...HANDSHAKE_FIELDS, 'acceptorEpoch', 'version', 'channel'],
-      free: {},
-    },
-  ],
-  handshake: [
-    {
-      exchanges: { 'an Answer': { to: 'acceptor', linkVersion: 0 } },
-      checked: HANDSHAKE_FIELDS,
-      free: { damagedQuestion: UNSIGNED_EPOCH },
-    },
-    {
-      exchanges: { 'a Welcome': { to: 'initiator', linkVersion: 0 } },
-      checked: HANDSHAKE_FIELDS,
-      free: {},
-    },
-  ],
-  'bound-handshake': [
-    {
-      exchanges: { 'an Answer': { to: 'acceptor', linkVersion: 0, hasTls: true } },
-      checked: [...HANDSHAKE_FIELDS, 'channel'],
-      free: { damagedQuestion: UNSIGNED_EPOCH },
-    },
-    {
-      exchanges: { 'a Welcome': { to: 'initiator', linkVersion: 0, hasTls: true } },
-      checked: [...HANDSHAKE_FIELDS, 'channel'],
+      checked: [
+        'role',
+        'side',
+        'initiator',
+        'acceptor',
+        'initiatorNonce',
+        'acceptorNonce',
+        'epoch',
+        'acceptorEpoch',
+        'version',
+        'channel',
+      ],
       free: {},
     },
   ],

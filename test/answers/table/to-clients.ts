@@ -8,9 +8,7 @@
  */
 import { ByteReader } from '../../../src/base/binary.ts';
 import { encode } from '../../../src/base/codec.ts';
-import { encodeError } from '../../../src/machine/error-result.ts';
 import { refusalCodec } from '../../../src/wire/body.ts';
-import { decodeReplyModeQuery } from '../../../src/wire/early-reply.ts';
 import { CLIENT, type Cluster } from '../cluster.ts';
 import { queriesIn, withBody, type Message } from '../messages.ts';
 import * as story from '../stories.ts';
@@ -24,14 +22,13 @@ const ALL_ASKED = 'the client has asked every voter, and each answers for itself
 const ALL_REPLY = 'every voter may reply to a request, whichever node got it (C3)';
 const ONLY_A_NUMBER =
   'a Refusal names only a number, so the outcome of the write stays unknown (C3)';
-const EARLIER_RELEASE = 'every such error shows that its signer runs an earlier release';
 
 const asks =
   (query: string) =>
   ({ statement, body }: Message): boolean =>
     statement.kind === 'read' && queriesIn(body).includes(query);
 
-/** Only earlier releases name a request in a refusal that ends its call. */
+/** Only faulty nodes name a request in a refusal that ends its call. */
 const asForbidden = (refusal: Message, cluster: Cluster): Hop => {
   const body = refusalCodec.read(new ByteReader(refusal.body), null);
   return withBody(refusal, encode(refusalCodec, { ...body, code: 'forbidden' as const }), cluster);
@@ -66,7 +63,7 @@ export const TO_CLIENTS = {
         'all nodes forbid a put': {
           story: story.putOfRemovedClient,
           to: CLIENT,
-          asEarlierRelease: asForbidden,
+          rewrite: asForbidden,
         },
       },
       checked: ['bodyDigest'],
@@ -146,27 +143,6 @@ export const TO_CLIENTS = {
       },
       checked: ['epoch', 'nonce', 'queryDigest', 'resultDigest'],
       free: { applied: UNUSED, prepared: UNUSED, otherAddressee: ALL_REPLY },
-    },
-    {
-      exchanges: {
-        'an earlier release rejects a reply mode': {
-          story: story.put,
-          to: CLIENT,
-          query: ['replies'],
-          asEarlierRelease: (message, cluster) =>
-            withBody(message, encodeError('invalid-query'), cluster),
-          causes: ({ body }) => decodeReplyModeQuery(body) === 'early',
-        },
-      },
-      checked: ['nonce', 'queryDigest', 'resultDigest'],
-      free: {
-        epoch: EARLIER_RELEASE,
-        applied: UNUSED,
-        prepared: UNUSED,
-        otherAsker: EARLIER_RELEASE,
-        otherAddressee: EARLIER_RELEASE,
-        damagedQuestion: EARLIER_RELEASE,
-      },
     },
     {
       exchanges: {

@@ -7,10 +7,7 @@ import { toHex } from '../../../src/base/bytes.ts';
 import { formatHint } from '../../../src/base/hint.ts';
 import { editConfiguration, type Edit, type EditOptions } from '../../../src/client/admin/edit.ts';
 import { configurationChangeProblem } from '../../../src/consensus/model/change.ts';
-import {
-  addedGatedFeatures,
-  type Configuration,
-} from '../../../src/consensus/model/configuration.ts';
+import type { Configuration } from '../../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { makeTestCluster } from '../../../scripts/lib/fixtures/crypto.ts';
 
@@ -236,14 +233,6 @@ describe('clients', () => {
       'the clients are alice, bob, carol, dora',
     );
   });
-});
-
-test('S4: a voter for which the capacity has no largest request needs nodes of 0.5.0', () => {
-  const gatedWith = (capacityBytes: number): readonly string[] => {
-    const present = { ...PRESENT, parameters: { ...PRESENT.parameters, capacityBytes } };
-    return addedGatedFeatures(present, after({ type: 'add-member', ...NEW }, present));
-  };
-  expect([gatedWith(6_000_000), gatedWith(7_000_000)]).toEqual([['capacity'], []]);
 });
 
 test('`encrypted: null` from JavaScript keeps the encryption', () => {

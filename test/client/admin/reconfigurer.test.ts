@@ -112,42 +112,7 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 2 });
   });
 
-  test('P1: is not sent if some nodes cannot read prefixes, and the error names these', async () => {
-    const stage = new Stage();
-    const [, second, third] = stage.cluster.nodes;
-    for (const old of [second, third]) old!.knowsPrefixes = false;
-    const edit: Edit = { ...ANNA, role: 'writer:anna/' };
-    const error = await stage.cluster.failureOf(stage.follow(stage.client.change(edit)));
-    expect(error).toMatchObject({ code: 'incompatible', outcome: 'not-applied' });
-    expect((error as Error).message).toContain('n2 and n3 are of an earlier release');
-    expect(stage.cluster.nodes.flatMap(({ changes }) => changes)).toEqual([]);
-    for (const old of [second, third]) old!.knowsPrefixes = true;
-    await stage.until(stage.follow(stage.client.change(edit)));
-    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
-  });
-
-  test('P1: cannot be vetoed by f nodes that say they are of an earlier release', async () => {
-    const stage = new Stage();
-    const [, second, third] = stage.cluster.nodes;
-    const edit: Edit = { ...ANNA, role: 'writer:anna/' };
-    const change = (ignoreOldNodes: boolean) =>
-      stage.follow(stage.client.change(edit, { ignoreOldNodes }));
-    for (const old of [second, third]) old!.knowsPrefixes = false;
-    expect(await stage.cluster.failureOf(change(true))).toMatchObject({ code: 'incompatible' });
-    third!.knowsPrefixes = true;
-    expect(String(await stage.cluster.failureOf(change(false)))).toContain('ignoreOldNodes: true');
-    await stage.until(change(true));
-    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
-  });
-
-  test('P1: does not mistake a node that is still starting for one of an earlier release', async () => {
-    const stage = new Stage();
-    Object.assign(stage.cluster.node(2), { knowsPrefixes: false, role: 'repairing' });
-    await stage.until(stage.follow(stage.client.change({ ...ANNA, role: 'writer:anna/' })));
-    expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
-  });
-
-  test('P1: is made although a node is down and cannot report its features', async () => {
+  test('P1: is made although a node is down', async () => {
     const stage = new Stage();
     stage.cluster.node(4).stop();
     const edit: Edit = { ...ANNA, role: 'writer:anna/' };
@@ -164,21 +129,12 @@ describe('a change', () => {
     expect(stage.steps.at(-1)).toEqual({ type: 'done', epoch: 1 });
   });
 
-  test('Q4: is not sent if some nodes lack one of several new features', async () => {
-    const stage = new Stage();
-    stage.cluster.nodes[1]!.knowsSealing = false;
-    const limits = [{ prefix: 'acme/', bytes: 2 ** 30 }];
-    const edit: Edit = { type: 'set', limits, sealed: ['acme/'] };
-    const error = await stage.cluster.failureOf(stage.follow(stage.client.change(edit)));
-    expect(error).toMatchObject({ code: 'incompatible', outcome: 'not-applied' });
-    expect((error as Error).message).toContain('does not support sealed prefixes');
-  });
-
   test('is not sent if the caller aborts first', async () => {
     const stage = new Stage();
     stage.cluster.mute(4);
     const end = new AbortController();
-    const edit: Edit = { ...ANNA, role: 'writer:anna/' };
+    // A11: the client first waits for each node to report the version.
+    const edit: Edit = { type: 'set', machineVersion: 2 };
     const following = stage.follow(stage.client.change(edit, { signal: end.signal }));
     const failure = stage.cluster.failureOf(following);
     await stage.cluster.clock.advance(1_000);
@@ -187,7 +143,7 @@ describe('a change', () => {
     expect(stage.cluster.nodes.flatMap(({ changes }) => changes)).toEqual([]);
   });
 
-  test('G10: the first standby of a new cluster also replaces convicted voters, once all nodes can read that', async () => {
+  test('G10: the first standby of a new cluster also replaces convicted voters', async () => {
     const standby = {
       type: 'add-standby',
       id: 'n9',
@@ -199,10 +155,6 @@ describe('a change', () => {
     expect(old.present).toMatchObject({ standbys: ['n9'], replacesConvicted: false });
 
     const stage = new Stage({ nonce: makeGenesisNonce(new Uint8Array(24)) });
-    const [, second] = stage.cluster.nodes;
-    second!.knowsExchanges = false;
-    const error = await stage.cluster.failureOf(stage.follow(stage.client.change(standby)));
-    expect((error as Error).message).toContain('n2 is of an earlier release');
     const calm = { ...standby, replacesConvicted: false };
     await stage.until(stage.follow(stage.client.change(calm)));
     expect(stage.present.replacesConvicted).toBe(false);

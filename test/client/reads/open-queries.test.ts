@@ -29,11 +29,9 @@ test('C12: answers to another query count as lost', async () => {
   expect(cluster.leader.requests, 'the get went through the log').toHaveLength(1);
 });
 
-test('C12: nodes of earlier releases answer without the asker, and need no second query', async () => {
+test('C12: an answer that does not name the asker does not count', async () => {
   const { cluster, client } = await clusterWithSession();
   for (const node of cluster.nodes) node.namesAsker = false;
-  const before = cluster.node(2).reads.length;
-  expect((await cluster.until(client.get('a'))).text()).toBe('1');
-  expect(cluster.node(2).reads).toHaveLength(before + 1);
-  expect(cluster.asked).toEqual([0, 0, 0, 0]);
+  const local = client.get('a', { consistency: 'local', timeoutMs: 1_000 });
+  expect(await cluster.failureOf(local)).toMatchObject({ code: 'timeout' });
 });

@@ -1,4 +1,4 @@
-/** C8: tests polls while the state changes, and with nodes that lie, lag or run an earlier release. */
+/** C8: tests polls while the state changes, and with nodes that lie or lag. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { QuorumPoll, VoterQueryResult } from '../../../src/client/reads/polls.ts';
@@ -69,10 +69,10 @@ describe('C8: a poll', () => {
   });
 
   test.each([[[1]], [[1, 2, 3, 4]]])(
-    'finds the next entry even if nodes %j are of an earlier release',
+    'finds the next entry even if nodes %j do not wait for it',
     async (old) => {
       const { cluster, client } = await clusterWithSession();
-      for (const number of old) cluster.node(number).waiting.isKnown = false;
+      for (const number of old) cluster.node(number).waiting.waits = false;
       const { index } = cluster.machine;
       const next = { query: QUERY, since: index + 1, isPatient: true, judge: all(3) };
       const answers = client.polls.ask(next);

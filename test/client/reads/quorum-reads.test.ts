@@ -1,4 +1,4 @@
-/** C5: tests linearizable reads without the log, with nodes that lie, lag or run an earlier release. */
+/** C5: tests linearizable reads without the log, with nodes that lie or lag. */
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -123,7 +123,7 @@ describe('C5: a quorum read', () => {
     expect(text((await cluster.until(reading)).value)).toBe('1');
   });
 
-  test('is ordered in the log if nodes do not agree in time, or are of an earlier release', async () => {
+  test('is ordered in the log if nodes do not agree in time, or answer with errors', async () => {
     const { cluster, client } = await clusterWithSession();
     const before = ordered(cluster);
     for (const number of [1, 2, 3])

@@ -1,4 +1,4 @@
-/** C9: tests live updates, with voters that lie, are silent, or are of an earlier release. */
+/** C9: tests live updates, with voters that lie, are silent, or have no capacity. */
 import { expect, test } from 'vitest';
 import type { ScanPage } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
@@ -44,7 +44,7 @@ test('C9: notifications of f+1 voters trigger a read, and those of one faulty no
   expect(seen).toEqual(['1', '2', 'closed']);
 });
 
-test('C9: with voters of earlier releases, the client polls every second', async () => {
+test('C9: with voters that refuse its watches, the client polls every second', async () => {
   const { cluster, client } = await clusterWithSession();
   const seen = follow(client, 'a');
   await cluster.clock.advance(500);

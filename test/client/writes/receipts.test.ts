@@ -105,26 +105,17 @@ test('R2: many requests go out together, so that they share entries, even if the
   expect(Math.min(...together)).toBeGreaterThanOrEqual(28);
 });
 
-test.each([true, false])(
-  'R1: two processes that send the same command at once get their own receipts; sessions: %s',
-  async (takesSessions) => {
-    const cluster = new FakeCluster();
-    cluster.takesSessions = takesSessions;
-    // A cluster without sessions serves one process of a key at a time.
-    const clients = takesSessions ? [cluster.client(), cluster.client()] : [cluster.client()];
-    const all = clients.map((client) => client.increment('n', 1n, RECEIPT));
-    const answers = await cluster.until(Promise.all(all));
-    const numbers = cluster.leader.requests.map(({ statement }) => statement.first);
-    expect(new Set(numbers).size).toBe(1);
-    expect(new Set(answers.map(({ value }) => value)).size).toBe(clients.length);
-    for (const answer of answers)
-      expect(proven(cluster, answer).answer).toMatchObject({ value: answer.value });
-    const isNamed = cluster.leader.requests.every(
-      ({ statement }) => statement.session !== undefined,
-    );
-    expect(isNamed).toBe(takesSessions);
-  },
-);
+test('R1: two processes that send the same command at once get their own receipts', async () => {
+  const cluster = new FakeCluster();
+  const clients = [cluster.client(), cluster.client()];
+  const all = clients.map((client) => client.increment('n', 1n, RECEIPT));
+  const answers = await cluster.until(Promise.all(all));
+  const numbers = cluster.leader.requests.map(({ statement }) => statement.first);
+  expect(new Set(numbers).size).toBe(1);
+  expect(new Set(answers.map(({ value }) => value)).size).toBe(clients.length);
+  for (const answer of answers)
+    expect(proven(cluster, answer).answer).toMatchObject({ value: answer.value });
+});
 
 test('R2: other operations wait at most five seconds for a missing receipt', async () => {
   const { cluster, client, clock } = await clusterWithSession();
@@ -207,22 +198,21 @@ describe('R2: a node that lies', () => {
   });
 });
 
-test('R2: nodes of earlier releases do not count, and the error names them if too few others are left', async () => {
+test('R2: a node that answers the receipt query with an error does not count', async () => {
   const { cluster, client, clock } = await clusterWithSession();
-  const makeOld = (number: number): void => {
+  const refuse = (number: number): void => {
     const node = cluster.node(number);
     node.tellsReceipts = false;
     node.receiptLie = () => encodeError('invalid-query');
   };
-  makeOld(2);
+  refuse(2);
   proven(cluster, await clock.until(client.put('a', '1', RECEIPT)));
-  makeOld(1);
-  expect(await clock.failureOf(client.put('a', '2', RECEIPT), 1_000)).toMatchObject({
-    code: 'incompatible',
+  refuse(1);
+  const failure = await clock.failureOf(client.put('a', '2', { ...RECEIPT, timeoutMs: 1_000 }));
+  expect(failure).toMatchObject({
+    code: 'no-receipt',
     outcome: 'applied',
     answer: { verified: true },
-    message:
-      'n1 and n2 run an earlier release, which gives no receipts: upgrade them. It was applied.',
   });
 });
 

@@ -9,13 +9,9 @@ import {
   ClientProcessSession,
   type ClientProcessSessionDeps,
 } from '../../../src/client/writes/session.ts';
-import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { RequestStatement } from '../../../src/consensus/model/statement.ts';
 import { lowerLimit } from '../../support/limits.ts';
 import { sized } from '../../support/size.ts';
-
-const NODES = ['liar', 'n2', 'n3', 'n4'] as NodeId[];
-const LINKS = NODES.map((peer) => ({ peer, connected: true })) as never;
 
 /** Returns how many abandoned writes were void. */
 function play(seed: number): number {
@@ -24,11 +20,7 @@ function play(seed: number): number {
   const client = { role: 'writer' };
   let [nowMs, index, voided] = [1, 0, 0];
   const deps = {
-    identity: {
-      client,
-      isBlockingSet: (nodes: NodeId[]) => new Set(nodes).size >= 2,
-      isQuorum: (nodes: NodeId[]) => new Set(nodes).size >= 3,
-    },
+    identity: { client },
     clock: { wallMs: () => nowMs },
     randomBytes: (length: number) => Uint8Array.from({ length }, () => random.below(256)),
   } as unknown as ClientProcessSessionDeps;
@@ -38,8 +30,8 @@ function play(seed: number): number {
   /** `after` has the writes that were abandoned when the request was signed. */
   const inFlight: { request: RequestStatement; after: RequestStatement[] }[] = [];
   const abandoned = new Set<RequestStatement>();
-  // C6 covers earlier processes only if they had their own sessions, and the key may write.
-  const variant = random.pick(['restarts', 'upgrade', 'roles', 'plain', 'plain']);
+  // C6 covers earlier processes only if the key may write.
+  const variant = random.pick(['restarts', 'shared session', 'roles', 'plain', 'plain']);
 
   const deliver = (request: Pick<RequestStatement, 'session' | 'first' | 'acknowledged'>) => {
     const rest = { client: 'ana', role: 'writer', digest: String(request.first), commands: [null] };
@@ -83,23 +75,16 @@ function play(seed: number): number {
         abandoned.add(request);
       }
     },
-    report() {
-      const node = random.pick(NODES);
-      const takesSessions = (node !== 'liar' && variant !== 'upgrade') || random.chance(1, 2);
-      const links = random.chance(3, 4) ? LINKS : [];
-      session.onReport(node, { takesSessions, links, core: { role: 'follower' } });
-    },
     /** Their first requests were delayed, too, so they void or evict only some of those in flight. */
     otherProcesses() {
       const times = [...inFlight.map(({ request }) => request.first), BigInt(nowMs) * 1_000n];
-      const isShared = variant === 'upgrade' && random.chance(1, 2);
+      const isShared = variant === 'shared session' && random.chance(1, 2);
       for (const time of times.slice(0, random.between(1, times.length))) {
         const first = time + 1n;
         deliver({ ...(!isShared && { session: String(index) }), first, acknowledged: time });
       }
     },
     change() {
-      if (random.chance(1, 4)) session.onNewEpoch();
       if (variant === 'roles') client.role = random.pick(['reader', 'writer']);
       if (variant !== 'restarts' || random.chance(2, 3)) return;
       for (const { request } of inFlight.splice(0)) abandoned.add(request);

@@ -11,10 +11,9 @@ const USUAL_MS = 20;
 const SOON_MS = 120;
 
 /** A client that has measured the usual latency, in a cluster where every entry has requests of many clients. */
-async function crowded(size = 4, older = 0) {
+async function crowded(size = 4) {
   const cluster = new FakeCluster(size);
   for (const node of cluster.nodes) node.preparedIn = 1 as Term;
-  for (const node of cluster.nodes.slice(size - older)) node.shares = false;
   cluster.orderMs = USUAL_MS - 2;
   const client = cluster.client();
   for (let i = 0; i < 8; i++) await cluster.until(client.increment('n'));
@@ -89,15 +88,6 @@ test.each([2, 3, 4])(
       await cluster.until(client.increment('n'));
       expect(cluster.clock.monotonicMs() - before).toBeLessThan(SOON_MS);
     }
-  },
-);
-
-test.each([1, 2, 3, 4])(
-  'C10: with %i voters of an earlier release, each answer comes at once',
-  async (older) => {
-    const { cluster, increment } = await crowded(4, older);
-    for (let i = 0; i < 10; i++) expect(await increment()).toBeLessThan(2 * USUAL_MS);
-    expect(cluster.asked).toEqual([10, 0, 0, 0]);
   },
 );
 

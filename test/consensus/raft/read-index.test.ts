@@ -161,12 +161,10 @@ test.each([
   ['a minority', [3, 4], true],
   ['a majority', [2, 3, 4], false],
   ['the leader', [0], false],
-])('if %s runs an earlier release, it gets no new kind of message', (_, outdated, isServed) => {
+])('without links to %s, the answer comes at once', (_, unlinked, isServed) => {
   const { cluster, nodes, index } = running(5);
-  for (const at of outdated) cluster.outdated.add(nodes[at]!.id);
-  cluster.history.length = 0;
+  for (const at of unlinked) cluster.unlinked.add(nodes[at]!.id);
   cluster.requestReadIndex(nodes[1]);
   cluster.settle();
   expect(nodes[1].readIndexes).toEqual([isServed ? index : null]);
-  expect(cluster.history.filter(({ to }) => cluster.outdated.has(to))).toEqual([]);
 });

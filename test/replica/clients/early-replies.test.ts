@@ -104,7 +104,6 @@ describe('C7: a client that asks for early replies', () => {
   });
 
   test('C7: gets another reply if it asks again before the commit', async ({ asker: rig }) => {
-    rig.machine.hasProcesses = true;
     const both = entries();
     await prepare(rig, both);
     const request = requestOf(cluster, { session: SESSION });

@@ -16,7 +16,7 @@ import { encodeReceiptQuery } from '../../../src/wire/receipt.ts';
 import { STATUS_OPCODE } from '../../../src/wire/report.ts';
 import { encodeWatchQuery, resultDigestPrefix } from '../../../src/wire/watch-query.ts';
 import { batchOf, entryOn, requestOf, termEntryOn } from '../../../scripts/lib/fixtures/crypto.ts';
-import { alice, cluster, test as withRig, type HostFixture } from '../harness.ts';
+import { alice, cluster, test, type HostFixture } from '../harness.ts';
 import { readOf, requestFrame } from './client-frames.ts';
 
 const [ONE, OTHER] = [1, 2] as [ConnectionId, ConnectionId];
@@ -25,13 +25,6 @@ const TERM = 1 as Term;
 const FIRST = termEntryOn(cluster, cluster.genesis, TERM);
 const REQUEST = requestOf(cluster, { session: SESSION });
 const GET = utf8('get');
-
-const test = withRig.extend<{ readonly rig: HostFixture }>({
-  rig: async ({ rig }, use) => {
-    Object.assign(rig.machine, { hasProcesses: true });
-    await use(rig);
-  },
-});
 
 async function send(rig: HostFixture, from: ConnectionId, frame: Uint8Array): Promise<void> {
   rig.host.clientFrame(alice.id, frame, from);
@@ -139,13 +132,10 @@ describe('C13: the reply to a request', () => {
     expect(takeAnswers(rig)).toEqual(['client-reply to all']);
   });
 
-  test('without a reply mode goes to its sender, and to clients of earlier releases', async ({
-    rig,
-  }) => {
-    Object.assign(rig.links, { earlierReleaseConnections: () => [7] });
+  test('without a reply mode goes only to its sender', async ({ rig }) => {
     await send(rig, OTHER, requestFrame(REQUEST));
     await execute(rig, REQUEST);
-    expect(takeAnswers(rig)).toEqual(['client-reply to 2 and 7']);
+    expect(takeAnswers(rig)).toEqual(['client-reply to 2']);
   });
 });
 

@@ -125,109 +125,14 @@ test('K3: a restarted voter times no entry, because it may have applied that ent
   expect([dueAt(node), node.due?.isTimed]).toEqual([32, false]);
 });
 
-test('K3: the first entry waits for a node that was never heard, unless the cluster has just begun', async () => {
-  const dueAfter = async (hasRestarted: boolean) => {
-    const net = new SnapshotTestNetwork();
-    const [node, , , absent] = net.nodes as FourNodes;
-    for (const set of [net.old, net.neverHeard]) set.add(absent.id);
-    net.up.delete(absent.id);
-    net.ordersCheckpoints = false;
-    await net.run(1, 4);
-    if (hasRestarted) for (const each of net.nodes) each.restart();
-    await net.run(5, 18);
-    return dueAt(node);
-  };
-  expect([await dueAfter(false), await dueAfter(true)]).toEqual([16, null]);
-});
-
-test.each([
-  ['is linked', true],
-  ['was linked', false],
-])(
-  'K3: the first entry waits for an hour while a node of an earlier release %s',
-  async (_, isLinked) => {
-    const net = new SnapshotTestNetwork();
-    const [node, , , old] = net.nodes as FourNodes;
-    net.old.add(old.id);
-    old.snapshots.stop();
-    if (!isLinked) net.up.delete(old.id);
-    await net.run(1, 18);
-    await net.pass(11_000);
-    expect(dueAt(node)).toBeNull();
-    const warnings = node.log.filter((line) => line.startsWith('upgrade-needed'));
-    expect(warnings).toHaveLength(isLinked ? 2 : 1);
-    expect(warnings.join()).toContain(`start or upgrade ${old.id}.`);
-    expect(warnings.join().includes(`take snapshots at other indexes: upgrade ${old.id}`)).toBe(
-      isLinked,
-    );
-    net.ms += 3_600_000;
-    await net.pass(250);
-    expect([dueAt(node), node.due?.isTimed]).toEqual([16, true]);
-  },
-);
-
-test('K3: the first entry never comes while fewer nodes than a quorum know it', async () => {
+test('K3: the first entry is due and timed although a node is down', async () => {
   const net = new SnapshotTestNetwork();
-  const [node, , ...old] = net.nodes as FourNodes;
-  for (const { id } of old) net.old.add(id);
-  await net.run(1, 16);
-  node.apply(17);
-  net.ms += 7_200_000;
-  await net.pass(250);
-  expect(dueAt(node)).toBeNull();
-});
-
-test('K3: one voter’s forward does not end the wait for earlier releases, but that of f+1 does', async () => {
-  // The same history without an earlier release yields the Checkpoints.
-  const [net, upgraded] = [new SnapshotTestNetwork(), new SnapshotTestNetwork()];
-  const [leader, first, second, poser] = net.nodes as FourNodes;
-  net.old.add(poser.id);
-  poser.snapshots.stop();
-  for (const each of [net, upgraded]) {
-    each.ordersCheckpoints = false;
-    await each.run(1, 17);
-  }
-  const { checkpoints } = upgraded.nodes[0]!.due!;
-  const forward = encodeSnapshotFrame({ kind: 'forward-checkpoints', checkpoints });
-  for (const { id } of [first, first]) leader.snapshots.peerFrame(id, forward);
-  expect(dueAt(leader)).toBeNull();
-  leader.snapshots.peerFrame(second.id, forward);
-  expect([dueAt(leader), leader.due?.isTimed]).toEqual([16, false]);
-});
-
-test('K3: a voter times the first entry only while a quorum demands it, and keeps its own demand', async () => {
-  const net = new SnapshotTestNetwork();
-  const [voter, second, third, poser] = net.nodes as FourNodes;
-  net.ordersCheckpoints = false;
-  await net.run(1, 16);
-  voter.apply(17);
-  voter.tick();
-  net.old.add(poser.id);
-  const forward = encodeSnapshotFrame({
-    kind: 'forward-checkpoints',
-    checkpoints: voter.due!.checkpoints,
-  });
-  const isTimedAfter = ({ id }: SnapshotTestNode) => {
-    voter.snapshots.peerFrame(id, forward);
-    voter.tick();
-    return voter.due?.isTimed;
-  };
-  expect([poser, poser, second].map(isTimedAfter)).toEqual([false, false, true]);
-  voter.snapshots.onPeerConnected(second.id);
-  expect([poser, third].map(isTimedAfter)).toEqual([false, true]);
-});
-
-test('K3, A9: once the log is metered, the first entry waits for no earlier release', async () => {
-  const net = new SnapshotTestNetwork();
-  const [node, , , poser] = net.nodes as FourNodes;
-  net.old.add(poser.id);
-  poser.snapshots.stop();
+  const [node, , , down] = net.nodes as FourNodes;
+  down.snapshots.stop();
+  net.up.delete(down.id);
   net.ordersCheckpoints = false;
   await net.run(1, 18);
-  expect(dueAt(node)).toBeNull();
-  node.machine.hasMeteredEntries = true;
-  node.tick();
-  expect(dueAt(node)).toBe(16);
+  expect([dueAt(node), node.due?.isTimed]).toEqual([16, true]);
 });
 
 test('K4: the log of an earlier release gets an entry for the snapshot that it names, in a later epoch', async () => {
@@ -268,17 +173,3 @@ test.each([
     expect([restarts.deleted, runs.deleted]).toEqual([48, 48]);
   },
 );
-
-test('K1, K3: while the first entry waits for an earlier release, a node keeps only four snapshots', async () => {
-  const net = new SnapshotTestNetwork();
-  const [node, , , old] = net.nodes as FourNodes;
-  net.old.add(old.id);
-  old.snapshots.stop();
-  await net.run(1, 1);
-  for (let index = 2; index <= 40; index++) {
-    node.apply(index, true);
-    await net.settle();
-  }
-  // A manifest and a part for each.
-  expect(node.parts.all.size).toBe(8);
-});

@@ -33,8 +33,6 @@ export class AbandonedWritesRun extends SimCluster {
   readonly #id = this.genesis.configuration.clients.find(({ id }) => this.kindOf(id) === 'program')!
     .id;
   readonly #liar = this.random.pick(this.nodeIds);
-  /** Until then, honest nodes report that one of them runs an earlier release. */
-  readonly #upgradeMs = this.random.pick([0, 0, 0, 3_000]);
   readonly #send = this.clients.send.bind(this.clients);
   /** The copies of each held request, by its digest. */
   readonly #held = new Map<string, (() => void)[]>();
@@ -57,7 +55,7 @@ export class AbandonedWritesRun extends SimCluster {
     await this.run(1_000);
     const usual = [this.#put, this.#put, this.#get, this.#abort, this.#release];
     // C6 does not hold for a process that ends in the shared session.
-    const rare = [this.#deafen, this.#useKey, ...(this.#upgradeMs === 0 ? [this.#restart] : [])];
+    const rare = [this.#deafen, this.#useKey, this.#restart];
     const steps = [...usual, ...rare.filter(() => random.chance(1, 2))];
     for (let left = STEPS; left > 0; left--) {
       random.pick(steps).call(this);
@@ -175,16 +173,13 @@ export class AbandonedWritesRun extends SimCluster {
 
   #falsifyReport(from: NodeId, frame: Uint8Array): Uint8Array {
     const { context } = this;
-    if (from !== this.#liar && this.scheduler.nowMs >= this.#upgradeMs) return frame;
+    if (from !== this.#liar) return frame;
     const sent = decodeNodeToClientMessage(frame, context);
     if (!sent.ok || sent.value.kind !== 'read-reply') return frame;
     const report = fromUtf8(sent.value.result) ?? '';
-    if (!report.includes('"takesSessions"')) return frame;
-    const isForged = from === this.#liar && this.random.chance(1, 2);
-    if (isForged) this.events.add('forged report');
-    const result = isForged
-      ? statusReport(this.random, sent.value.result)
-      : utf8(JSON.stringify({ ...JSON.parse(report), takesSessions: false }));
+    if (!report.includes('"stateDigest"') || this.random.chance(1, 2)) return frame;
+    this.events.add('forged report');
+    const result = statusReport(this.random, sent.value.result);
     const { secretKey } = this.keysOf(from).present;
     const signer = makeSigner(
       { self: from, secretKey, ...context },

@@ -29,7 +29,7 @@ function pad(s: TangaroaState, request: ClientRequest): void {
   if (role.type !== 'leader') return;
   const [kind, previous] = ['append-entries', positionOf(role.tip)] as const;
   const naming = chainHasher(deps.digest);
-  const entry = createNextEntry(s, role.tip, batchOf(s, [request]), { ...deps, naming });
+  const entry = createNextEntry(s, role.tip, batchOf([request]), { ...deps, naming });
   const sequence = (role.sequence + 1) as AppendEntriesSequence;
   Object.assign(role, { tip: entry, sequence });
   const signed = deps.sign({ kind, epoch, term, previous, head: positionOf(entry), sequence });

@@ -68,8 +68,6 @@ export const CHECKER_DESCRIPTIONS = {
     'honest nodes send an honest client at most about twice the bytes that its own requests and queries explain',
   'idle traffic':
     'with --covert: once the traitors have gone, an idle cluster sends about as much as one that never had any, besides its small evidence, and one large piece a minute from each node',
-  'own sessions':
-    'with --covert: no traitor can send a process into the shared session, in which later processes cannot void its writes',
   'timely calls':
     'with --covert: on a timely network, one traitor cannot fail a call that has the advised timeout',
   links:
