@@ -3,7 +3,7 @@
  * a path belongs. Messages quote paths, and end up in logs that others read.
  */
 import { fromBase64 } from './base64.ts';
-import { toBinaryString } from './bytes.ts';
+import { fromHex, toBinaryString } from './bytes.ts';
 
 /** Stands for a secret in a message. */
 export const HIDDEN_SECRET = '[secret key]';
@@ -37,16 +37,19 @@ const DER =
 function encodesSecret(encoded: string): boolean {
   const digits = encoded.replace(GAPS, '').replaceAll('-', '+').replaceAll('_', '/');
   // The key may follow a directory's name, which consists of the same characters.
-  return [0, 1, 2, 3].some((start) => {
-    const groups = digits.slice(start).padEnd(4 * Math.ceil((digits.length - start) / 4), 'A');
-    const decoded = toBinaryString(fromBase64(groups) ?? new Uint8Array());
+  const candidates = [0, 1, 2, 3].map((start) =>
+    fromBase64(digits.slice(start).padEnd(4 * Math.ceil((digits.length - start) / 4), 'A')),
+  );
+  const hex = digits.slice(digits.lastIndexOf('/') + 1).toLowerCase();
+  return [...candidates, fromHex(hex)].some((bytes) => {
+    const decoded = toBinaryString(bytes ?? new Uint8Array());
     // Windows saves text in UTF-16.
     const text = decoded.replaceAll('\0', '');
     return DER.test(decoded) || /^[0-9a-f]{64}\s*$/u.test(text) || holdsSecretKey(text);
   });
 }
 
-/** Hides the keys of nodes and clients, sealing keys and TLS keys, also in base64. */
+/** Hides the keys of nodes and clients, sealing keys and TLS keys, also in base64 and hexadecimal. */
 export function hideSecretKeys(text: string): string {
   return text
     .replace(PLAIN, HIDDEN_SECRET)
@@ -62,5 +65,8 @@ export function holdsSecretKey(text: string): boolean {
  * have quotes, because the environment files of Docker keep them.
  */
 export function mayBeBareSecret(text: string): boolean {
-  return /^["']?(?:(?:0x)?[0-9a-f]{64}(?:[0-9a-f]{16})?|[\w+/-]{43}=)["']?$/iu.test(text.trim());
+  const bare = text.trim().replaceAll(/^["']|["']$/gu, '');
+  // Without padding, base64url looks like a name, but few names of that length mix both cases.
+  const isUnpadded = /^[\w-]{43}$/u.test(bare) && /[a-z]/u.test(bare) && /[A-Z]/u.test(bare);
+  return isUnpadded || /^(?:(?:0x)?[0-9a-f]{64}(?:[0-9a-f]{16})?|[\w+/-]{43}=)$/iu.test(bare);
 }

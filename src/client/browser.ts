@@ -41,6 +41,7 @@ export function browserDeps(globals: BrowserGlobals, options: WebSocketOptions =
   checkArguments('browserDeps', arguments);
   return {
     transport: webSocketTransport(globals.WebSocket, options),
+    hasCertificates: options.scheme === 'wss',
     clock: browserClock(globals),
     randomBytes: (count) => {
       const bytes = new Uint8Array(count);

@@ -17,7 +17,7 @@ import { isCertificateValidAt } from './tls/expiry.ts';
 const AUTHORITY_ADVICE =
   'If its authority is new, let all other nodes trust that authority first; if it is an old one, make a new certificate for this node (docs/tls.md)';
 const PLAIN_ADVICE =
-  'Restart all nodes with --plain first (docs/tls.md, "Move a running cluster to TLS")';
+  'First run change set --encrypted yes, and give this node the new epochs.json (docs/tls.md, "Add certificates to an encrypted cluster")';
 
 /**
  * Whether a probe shows that the two nodes do not trust each other's certificates. Expired certificates do not count,

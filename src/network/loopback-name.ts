@@ -1,7 +1,7 @@
 /** Debian and Ubuntu map the name of a machine to 127.0.1.1. A node that listens on that name is unreachable. */
 import type { Address } from './address.ts';
 import { resolveListenHost } from './lookup.ts';
-import { isLoopback } from './user-address.ts';
+import { isLoopback } from '../wire/address.ts';
 
 export interface LoopbackName {
   /** The loopback address to which the name resolves. */

@@ -225,7 +225,7 @@ async function follow(scene: Scene): Promise<void> {
 async function changeClients(scene: Scene): Promise<void> {
   const { operator } = scene;
   await runVoters(scene);
-  await operator.do('client', 'add', 'shop');
+  await operator.do('client', 'add', '--role=writer', 'shop');
   await operator.do('client', 'role', 'shop', 'admin');
   await operator.do('change', 'set', '--request-timeout', '2s', '--administrators', '2');
   const file = operator.path('change.json');

@@ -236,7 +236,7 @@ const KEY_VALUE_ROWS: readonly Row[] = [
     loses: ['removal'],
     follow: async (stage) => {
       await stage.startAll();
-      await stage.do('client', 'add', 'thief', '--json');
+      await stage.do('client', 'add', '--role=writer', 'thief', '--json');
     },
   },
   { name: 'a standby has lost its disk', follow: (stage) => loseDisk(stage, STANDBY, '--standby') },

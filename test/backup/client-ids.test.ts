@@ -17,7 +17,7 @@ test('B3: a client keeps its name, and a restore lists its old and new id', asyn
   const [port] = await findFreePorts('127.0.0.1', 1);
   await stage.do('init', old, `--address=${NODE}=127.0.0.1:${port}`);
   await stage.start('old', [NODE], { machine });
-  await stage.do('client', 'add', 'ben', '--key=admin');
+  await stage.do('client', 'add', '--role=writer', 'ben', '--key=admin');
   const idIn = async (cluster: string): Promise<string> => {
     await using ben = await stage.client(cluster, 'ben');
     const [name, client] = (await ben.propose('')).json<[string, { id: string }]>();

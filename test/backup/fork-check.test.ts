@@ -30,7 +30,7 @@ async function writeAndHalt(stage: BackupFixture, cluster: string): Promise<void
 
 async function enterNextEpoch(stage: BackupFixture): Promise<void> {
   await stage.start('old', OTHERS);
-  await stage.do('client', 'add', 'shop');
+  await stage.do('client', 'add', '--role=writer', 'shop');
   await stage.do('put', 'after', 'the halt');
 }
 

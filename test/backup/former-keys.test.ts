@@ -50,7 +50,7 @@ beforeAll(async () => {
   genesis = await readGenesis(stage.path('old/genesis.json'));
   ({ secretKey } = await readKeyFile(stage.path('old/node1/node.key'), 'node'));
   await runAndCopy('epoch-0', 'put', 'owner', 'genuine');
-  await runAndCopy('epoch-1', 'client', 'add', 'shop');
+  await runAndCopy('epoch-1', 'client', 'add', '--role=writer', 'shop');
   await runAndCopy('rotated', 'member', 'rotate-key', 'node1');
   proofs = await readEpochsFile(stage.path('old'), genesis);
   end = itemAt(proofs, 0).entry.header;
@@ -167,7 +167,7 @@ test('a log that the former key has continued is a fork', async () => {
   cpSync(stage.path('old/clients'), stage.path('twin/clients'), { recursive: true });
   cpSync(stage.path('old/genesis.json'), stage.path('twin/genesis.json'));
   await stage.start('twin', ['node1']);
-  await stage.do('client', 'add', 'thief', '--cluster', stage.path('twin'));
+  await stage.do('client', 'add', '--role=writer', 'thief', '--cluster', stage.path('twin'));
   await stage.stop('twin', ['node1']);
   await expectRefusal(stage.path('twin/node1'), 'begins epoch 1 with a different entry', 9);
 });

@@ -49,7 +49,7 @@ describe('a directory', () => {
     stage = await BackupFixture.make(1);
     await stage.start('old', ['node1']);
     await stage.do('put', 'iban', 'true');
-    await stage.do('client', 'add', 'shop');
+    await stage.do('client', 'add', '--role=writer', 'shop');
     await stage.do('backup', at('good'), '--key', 'admin');
     await stage.stop('old', ['node1']);
     await stage.do('init', at('ours'), '--nodes', '1');

@@ -67,7 +67,7 @@ async function play(stage: BackupFixture, history: History): Promise<readonly st
   await write(10);
   let down: string[] = [];
   for (const [at, { event, node, writes, valueBytes }] of history.steps.entries()) {
-    if (event === 'change') await stage.do('client', 'add', `client${at}`);
+    if (event === 'change') await stage.do('client', 'add', '--role=writer', `client${at}`);
     else if (event === 'snapshot') await stage.do('backup', stage.path('backup'), '--key', 'admin');
     else {
       await stage.start('old', down, options);

@@ -51,7 +51,7 @@ export class ProtectedCluster extends BackupFixture {
     await stage.startAll();
     await stage.do('seal', 'new', 'acme/');
     await stage.do('change', 'set', '--sealed=acme/');
-    await stage.do('client', 'add', 'thief');
+    await stage.do('client', 'add', '--role=writer', 'thief');
     await stage.addStandby();
     await stage.startAll();
     return stage;

@@ -37,7 +37,7 @@ test('B4: outdated logs get a warning, even if the later changes cancel out', as
 
   await stage.start('old', NODE);
   await stage.do('put', 'late', '1');
-  await stage.do('client', 'add', 'guest');
+  await stage.do('client', 'add', '--role=writer', 'guest');
   expect((await warningsOf(stage, 'copy')).join()).toMatch(OUTDATED);
   await stage.do('client', 'remove', 'guest');
   await stage.stop('old', NODE);

@@ -44,7 +44,7 @@ const WEAKER =
 
 describe('client', () => {
   test('add creates a working key on this host; role and remove change the list', async () => {
-    const added = await stage.run('client', 'add', 'shop');
+    const added = await stage.run('client', 'add', '--role=writer', 'shop');
     expect(added).toEqual({
       code: 0,
       out: 'epoch 1: client shop is writer\n',
@@ -56,7 +56,7 @@ describe('client', () => {
     expect(await stage.out('client', 'list')).toMatch(/^shop {4}reader {7}1 {2}[0-9a-f]{16}$/mu);
     expect(await stage.out('client', 'remove', 'shop')).toBe('epoch 3: client shop is removed\n');
     expect(stage.cluster.present.clients.map(({ name }) => name)).toEqual(['alice', 'root']);
-    const { err } = await stage.run('client', 'add', 'shop');
+    const { err } = await stage.run('client', 'add', '--role=writer', 'shop');
     expect(err).toContain('this key was removed earlier: if it was stolen, remove shop again');
   });
 
@@ -84,7 +84,7 @@ describe('client', () => {
     const admin = stage.path('root.key');
     renameSync(stage.path('c/clients/root.key'), admin);
     rmSync(stage.path('c/clients'), { recursive: true });
-    const { err } = await stage.run('client', 'add', 'shop', '--key', admin);
+    const { err } = await stage.run('client', 'add', '--role=writer', 'shop', '--key', admin);
     expect(err).toBe('its key: c/clients/shop.key\n');
     expect(existsSync(stage.path('c/clients/shop.key'))).toBe(true);
   });
@@ -93,29 +93,40 @@ describe('client', () => {
     await stage.run('client', 'add', 'shop', '--role', 'reader');
     const file = stage.path('shop.json');
     writeFileSync(file, await stage.out('join', stage.path('far'), '--client', 'shop'));
-    const refused = await stage.run('client', 'add', file);
+    const refused = await stage.run('client', 'add', '--role=writer', file);
     expect(refused.err).toMatch(/tangaroa client replace --cluster \S+ shop REQUEST/u);
     const replaced = await stage.run('client', 'replace', 'shop', file);
     expect(replaced.out).toBe('epoch 2: client shop has another key, and is reader\n');
     expect(replaced.err).toContain('shop may begin: copy c/genesis.json and c/epochs.json');
     await stage.out('client', 'remove', 'shop');
-    expect(await stage.out('client', 'add', file)).toBe('epoch 4: client shop is reader\n');
+    expect(await stage.out('client', 'add', '--role=reader', file)).toBe(
+      'epoch 4: client shop is reader\n',
+    );
     await stage.out('client', 'remove', 'shop');
     const written = await stage.out('client', 'add', file, '--role', 'writer');
     expect(written).toBe('epoch 6: client shop is writer\n');
   });
 
+  test('P1: add refuses without a role, also for a former client, and makes no key', async () => {
+    await stage.out('client', 'remove', 'alice');
+    for (const name of ['shop', 'alice']) {
+      const { code, err } = await stage.run('client', 'add', name);
+      expect([code, err]).toEqual([2, expect.stringContaining('--role')]);
+    }
+    expect(existsSync(stage.path('c/clients/shop.key'))).toBe(false);
+  });
+
   test('a client that is listed already is refused, and gets no key', async () => {
-    await stage.run('client', 'add', 'shop');
-    const again = await stage.run('client', 'add', 'shop');
+    await stage.run('client', 'add', '--role=writer', 'shop');
+    const again = await stage.run('client', 'add', '--role=writer', 'shop');
     expect(again).toMatchObject({ code: 3, out: '' });
     expect(again.err).toContain("client 'shop' is listed already with this key, as writer");
     rmSync(stage.path('c/clients/shop.key'));
-    const other = await stage.run('client', 'add', 'shop');
+    const other = await stage.run('client', 'add', '--role=writer', 'shop');
     expect(other.err).toContain("there is already a client 'shop': choose another name");
     const last = await stage.run('client', 'remove', 'root');
     expect(last.err).toContain('no administrator would remain');
-    const dry = await stage.run('client', 'add', 'other', '--dry-run');
+    const dry = await stage.run('client', 'add', '--role=writer', 'other', '--dry-run');
     expect(dry.out).toBe('would make epoch 2: client other is writer\n');
     expect(existsSync(stage.path('c/clients/other.key'))).toBe(false);
   });
@@ -136,7 +147,7 @@ describe('a prefix that looks like a pattern', () => {
     expect(code).toBe(0);
     expect(args.includes('--json') ? out : err).toContain(`warning: ${doubt}`);
     // Later changes do not repeat the warning.
-    const { err: later } = await stage.run('client', 'add', 'other');
+    const { err: later } = await stage.run('client', 'add', '--role=writer', 'other');
     expect(later).not.toContain(args.includes('--dry-run') ? 'warning' : doubt);
   });
 
@@ -233,7 +244,7 @@ describe('member', () => {
   });
 
   test('remove says that the client with the name of the node can still write', async () => {
-    await stage.out('client', 'add', 'n4');
+    await stage.out('client', 'add', '--role=writer', 'n4');
     const { err } = await stage.run('member', 'remove', 'n4', '--allow-faults', '0');
     expect(err).toContain('client n4 can still write with its key. To revoke it:\n');
     expect(err).toContain('tangaroa client remove --cluster c n4\n');
@@ -363,7 +374,7 @@ describe('join', () => {
       'n5.json is not the join request of a node: not JSON: it is empty',
     );
     expect(await add('x'.repeat(20_000))).toContain('more than 16384 bytes');
-    expect(await add(text, 'client', 'add')).toContain('use tangaroa member add');
+    expect(await add(text, 'client', 'add', '--role=reader')).toContain('use tangaroa member add');
     // The file as some editors and shells save it.
     const accepted = /^members\.n5\.publicKey +- +[0-9a-f]{32}$/mu;
     expect(await add(`\ufeff\r\n${text.replaceAll(',', ',\r\n ')}\r\n`)).toMatch(accepted);
@@ -379,11 +390,29 @@ describe('several administrators', () => {
 
   test('sign one file one after another, and the change takes effect only then', async () => {
     const file = stage.path('change.json');
-    const first = await stage.out('client', 'add', 'shop', '--output', file, '--key', 'root');
+    const first = await stage.out(
+      'client',
+      'add',
+      '--role=writer',
+      'shop',
+      '--output',
+      file,
+      '--key',
+      'root',
+    );
     expect(first).toBe(
       'change.json: client shop is writer\nsigned by root; more signatures are needed (1): tangaroa change sign change.json\n',
     );
-    const twice = await stage.run('client', 'add', 'till', '--output', file, '--key', 'root');
+    const twice = await stage.run(
+      'client',
+      'add',
+      '--role=writer',
+      'till',
+      '--output',
+      file,
+      '--key',
+      'root',
+    );
     expect(twice.err).toContain(
       'exists already, and is not overwritten; choose another file with --output',
     );
@@ -410,14 +439,23 @@ describe('several administrators', () => {
     expect(moved.err).toContain(
       'once the change has taken effect:\nn4 may start: copy c/genesis.json',
     );
-    const added = await stage.run('client', 'add', 'shop', ...to('b.json'));
+    const added = await stage.run('client', 'add', '--role=writer', 'shop', ...to('b.json'));
     expect(added.err).toContain('once the change has taken effect:\nits key: c/clients/shop.key\n');
     const set = await stage.run('change', 'set', '--administrators', '1', ...to('c.json'));
     expect(set.err).not.toContain('once the change has taken effect');
   });
 
   test('see on standard error what they sign in a pipe', async () => {
-    const first = await stage.run('client', 'add', 'shop', '--output', '-', '--key', 'root');
+    const first = await stage.run(
+      'client',
+      'add',
+      '--role=writer',
+      'shop',
+      '--output',
+      '-',
+      '--key',
+      'root',
+    );
     stage.stdin = first.out;
     const sign = ['change', 'sign', '-', '--key', 'alice'];
     const second = await stage.run(...sign);
@@ -433,7 +471,7 @@ describe('several administrators', () => {
 
   test('sign through links and pipes, which stay', async () => {
     const [file, link, pipe] = [stage.path('a.json'), stage.path('link'), stage.path('pipe')];
-    await stage.out('client', 'add', 'shop', '--output', file, '--key', 'root');
+    await stage.out('client', 'add', '--role=writer', 'shop', '--output', file, '--key', 'root');
     const first = readFileSync(file, 'utf8');
     const sign = (...args: string[]) => stage.out('change', 'sign', '--key', 'alice', ...args);
     const signed = await sign(file, '--output', '-');

@@ -1,6 +1,9 @@
 /** Flags that come from environment variables, as people write them in files for Docker, systemd and Compose. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { Option } from 'commander';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { CliCommand } from '../../src/cli/command.ts';
 import { START_FLAGS, VALUE_ENCODING_FLAGS } from '../../src/cli/flags.ts';
 import { parseSpaceLimits } from '../../src/cli/input/values.ts';
@@ -49,19 +52,26 @@ describe('a boolean flag', () => {
 });
 
 test('quotes around a value are removed, and other quotes are kept', async () => {
+  const folder = mkdtempSync(path.join(tmpdir(), 'tangaroa-quotes-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const cert = path.join(folder, "it's");
+  const key = path.join(folder, '"a" and "b"');
+  for (const file of [cert, key]) writeFileSync(file, '');
   const env = {
     TANGAROA_ADMIN: '"8101"',
     TANGAROA_ETCD: "'2379, 10.0.0.1:2379'",
-    TANGAROA_TLS_CERT: '"/etc/it\'s/node.pem"',
-    TANGAROA_TLS_KEY: '"a" and "b"',
+    TANGAROA_TLS_CERT: `"${cert}"`,
+    TANGAROA_TLS_KEY: key,
+    TANGAROA_LISTEN: '"a" and "b"',
     TANGAROA_LOG_LEVEL: '"warn"',
     TANGAROA_LIMIT: '"8GiB, acme/=2GiB"',
   };
   expect(await flagsOf(env)).toMatchObject({
     admin: '8101',
     etcd: ['2379', '10.0.0.1:2379'],
-    tlsCert: "/etc/it's/node.pem",
-    tlsKey: '"a" and "b"',
+    tlsCert: cert,
+    tlsKey: key,
+    listen: '"a" and "b"',
     logLevel: 'warn',
     limit: [
       { prefix: '', bytes: 8 * 1024 ** 3 },

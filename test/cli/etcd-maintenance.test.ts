@@ -25,3 +25,20 @@ test.for<[string, Record<string, object>, string[]]>([
     expected.map((part) => expect.stringContaining(part) as string),
   );
 });
+
+test.for<[string, string[], string[], string[]]>([
+  ['two readers run', ['n1', 'n2'], ['n1', 'n2'], []],
+  ['one reader runs', ['n1', 'n2'], ['n1'], [COMPACTS, ENDS]],
+  ['the second one is no voter', ['n1', 'n2', 'n5'], ['n1', 'n5'], [COMPACTS, ENDS]],
+  ['one voter has a client', ['n1'], ['n1'], ['fewer than 2 voters have a client', ENDS]],
+])('W27: %s', ([, listed, running, expected]) => {
+  const clients = [
+    ...listed.map((name) => ({ name, role: 'reader' })),
+    { name: 'app', role: 'writer' },
+  ];
+  const configuration = { ...configurationWithVoters(['n1', 'n2', 'n3', 'n4']), clients };
+  const view = { configuration, reports: new Map(running.map((id) => [id, YES])) };
+  expect(etcdMaintenanceWarnings(view as never, DEFAULT_INVOCATION, true)).toEqual(
+    expected.map((part) => expect.stringContaining(part) as string),
+  );
+});

@@ -9,7 +9,7 @@ test.each([
   ['ops:signer,reader,b:admin', 'ops=signer,reader b=admin'],
   ['a:reader,writer:a/,b:compactor,writer:b/', 'a=reader,writer:a/ b=compactor,writer:b/'],
   ['ops:signer,reader:reader,writer:writer', 'ops=signer reader=reader writer=writer'],
-  ['ops:admin,writer,app', 'ops=admin writer=writer app=writer'],
+  ['ops:admin,app:writer', 'ops=admin app=writer'],
 ])('--client %s', (text, meant) => {
   expect(
     collectClients(text)
@@ -25,6 +25,7 @@ test.each([
   ['init d --client a:writer,reader', 'is not reader, writer or admin'],
   ['init d --client ops:signer --client writer:a/', 'is not name:role'],
   ['init d --client reader', "'reader' is a role"],
+  ['init d --client ops:admin,app', "'app' has no role"],
   ['init d --client ', 'is a variable unset?'],
   ['init d --limit a/=1,5GiB', 'A size has no comma'],
   ['init d --limit 1,024MiB', 'A size has no comma'],

@@ -88,14 +88,14 @@ test('a new node trusts every root of the cluster, because nodes may show certif
   const company = await createRootCa('company');
   writeFileSync(stage.path('c/ca.pem'), company.certificate + own);
   await stage.out('member', 'add', await askForNode(), '--wait', '0');
-  await stage.out('client', 'add', await ask('n5', '--client', 'n5'));
+  await stage.out('client', 'add', '--role=writer', await ask('n5', '--client', 'n5'));
   copy('n5', 'c/n5.answer');
   const { ca, issuer } = nodeTlsFiles(stage.path('n5'));
   await installPendingCertificate(stage.path('n5'), 'n5', { ca, own: issuer });
   expect(read('n5/tls/ca.pem')).toBe(own + company.certificate);
   for (const file of ['ca.pem', 'clients/root.pem']) rmSync(stage.path(`c/${file}`));
   writeFileSync(stage.path('c/ca.pem'), company.certificate);
-  const { code, err } = await stage.run('client', 'add', 'shop');
+  const { code, err } = await stage.run('client', 'add', '--role=writer', 'shop');
   expect([code, err]).toEqual([8, expect.stringContaining('move ca.key out of this directory')]);
 });
 
@@ -108,7 +108,7 @@ test.each(['at once', 'after each'])(
       await takesItsPlace();
       rmSync(stage.path('c/n5.answer'));
     }
-    await stage.out('client', 'add', await ask('n5', '--client', 'n5'));
+    await stage.out('client', 'add', '--role=writer', await ask('n5', '--client', 'n5'));
     copy('n5', 'c/n5.answer');
     await takesItsPlace();
     expect(namesOf(read('n5/clients/n5.pem'))).toMatchObject({
@@ -165,7 +165,7 @@ test('a client whose key was made here has a certificate, whichever administrato
   stage = await AdminCommandFixture.make(2);
   await stage.out('cert', 'create');
   const change = stage.path('change.json');
-  await stage.out('client', 'add', 'bob', '--output', change, '--key', 'root');
+  await stage.out('client', 'add', '--role=writer', 'bob', '--output', change, '--key', 'root');
   await stage.out('change', 'sign', change, '--key', 'alice');
   expect(existsSync(stage.path('c/clients/bob.pem'))).toBe(false);
   const { err } = await stage.run('change', 'submit', change);
@@ -185,7 +185,12 @@ test('the request for a certificate cannot be replaced', async () => {
 });
 
 test('a client gets a certificate in the same way, and programs and commands find it', async () => {
-  const { err } = await stage.run('client', 'add', await ask('till', '--client', 'till'));
+  const { err } = await stage.run(
+    'client',
+    'add',
+    '--role=writer',
+    await ask('till', '--client', 'till'),
+  );
   expect(err).toBe(
     'till may begin: copy c/genesis.json, c/epochs.json and c/till.answer into its cluster directory first, unless it uses c\n',
   );
@@ -207,18 +212,18 @@ test('a client gets a certificate in the same way, and programs and commands fin
 });
 
 test('a client whose key is made here has its certificate beside it, or the command says how to get one', async () => {
-  expect((await stage.run('client', 'add', 'shop')).err).toBe(
+  expect((await stage.run('client', 'add', '--role=writer', 'shop')).err).toBe(
     'its key: c/clients/shop.key\nits certificate: c/clients/shop.pem\n',
   );
   rmSync(stage.path('c/ca.key'));
-  const { err } = await stage.run('client', 'add', 'late');
+  const { err } = await stage.run('client', 'add', '--role=writer', 'late');
   expect(err).toContain('\n  tangaroa join c --client late > late.json\n');
   expect(err).toContain('cert issue late.json --cluster c > late.answer');
 });
 
 test('a request with the name of a listed client gets no certificate', async () => {
   const request = await ask('thief', '--client', 'alice');
-  expect((await stage.run('client', 'add', request)).code).not.toBe(0);
+  expect((await stage.run('client', 'add', '--role=writer', request)).code).not.toBe(0);
   expect(existsSync(stage.path('c/alice.answer'))).toBe(false);
   const issued = await stage.run('cert', 'issue', request);
   expect(issued).toMatchObject({ code: 3, out: '' });
@@ -228,7 +233,14 @@ test('a request with the name of a listed client gets no certificate', async () 
 test('a request does not get the role of a former administrator by its name', async () => {
   await stage.out('client', 'add', 'anna', '--role', 'admin');
   await stage.out('client', 'remove', 'anna', '--key', 'root');
-  const add = ['client', 'add', await ask('shop', '--client', 'anna'), '--key', 'root'];
+  const add = [
+    'client',
+    'add',
+    '--role=writer',
+    await ask('shop', '--client', 'anna'),
+    '--key',
+    'root',
+  ];
   expect((await stage.run(...add)).err).toContain('choose its role with --role');
   expect(await stage.out(...add, '--role', 'reader')).toContain('client anna is reader');
 });

@@ -14,7 +14,7 @@ test.each([
   writeFileSync(file, secret);
   for (const command of [
     ['member', 'add'],
-    ['client', 'add'],
+    ['client', 'add', '--role=reader'],
     ['init', stage.path('new')],
   ]) {
     const { code, err } = await stage.run(...command, file);

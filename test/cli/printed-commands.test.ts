@@ -132,10 +132,14 @@ test.each([
 test('W1: a restored node without a client of its own is started without a port for etcd clients', () => {
   const document = {
     service: 'etcd',
-    clients: [{ name: 'n1' }],
+    clients: [{ name: 'n1', role: 'writer' }],
     voters: ['n1', 'n2'].map((id) => ({ id, address: `${id}:7101` })),
-  } as unknown as Parameters<typeof clusterStartInstructions>[2];
-  const steps = clusterStartInstructions('/x/new', { cwd: '/x', program: 'tangaroa' }, document);
+  };
+  const configuration = { clients: document.clients, members: document.voters };
+  const steps = clusterStartInstructions('/x/new', { cwd: '/x', program: 'tangaroa' }, {
+    document,
+    configuration,
+  } as never);
   expect(steps).toContain('  tangaroa start new/n1 --etcd 2379    # on n1:7101');
   expect(steps).toContain('  tangaroa start new/n2    # on n2:7101');
 });

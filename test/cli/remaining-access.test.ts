@@ -42,7 +42,7 @@ test('W1: replacing a node warns that its client can still write, and says how t
   expect(text).toContain('tangaroa join DIRECTORY --client delta > delta-client.json');
   expect(text).toContain('the role of client n03 (writer:acme/) and revoke the old key:');
   expect(text).toContain('tangaroa client replace n03 delta-client.json');
-  expect(text).toMatch(/somebody else:\n +tangaroa client remove n03\n.* --role ROLE$/u);
+  expect(text).toMatch(/somebody else:\n +tangaroa client remove n03\n.* --role reader$/u);
 });
 
 test('W1: a client remains if its node is removed, or replaced by one that has a client', () => {
@@ -58,7 +58,9 @@ test('W1: a client remains if its node is removed, or replaced by one that has a
 test('W1: a new node needs a client, unless it replaces a node that had none', () => {
   const needs = 'to serve etcd clients, delta also needs a client key';
   expect(said({ type: 'add-member', ...NEW })).toContain(needs);
-  expect(said({ type: 'add-member', ...NEW }, BARE)).toMatch(/client add delta-client.json$/u);
+  expect(said({ type: 'add-member', ...NEW }, BARE)).toMatch(
+    /client add delta-client.json --role reader$/u,
+  );
   expect(said({ type: 'add-member', ...NEW }, SHARED, false)).toBe('');
   expect(said({ type: 'replace-member', id: 'n02', by: NEW })).toBe('');
 });

@@ -246,7 +246,7 @@ const TABLE: readonly Row[] = [
     effect: async () => (await client('shop')) === undefined,
     first: true,
     repeated: 'is refused',
-    corrected: ['client add other --key reader'],
+    corrected: ['client add other --role reader --key reader'],
   },
   {
     line: 'change set --limit acme/=1MiB',

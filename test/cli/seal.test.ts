@@ -45,7 +45,7 @@ test('one command makes the key, and says what its owner has to do', async () =>
   expect(made).toMatchObject({ code: 0 });
   expect(made.out).toMatch(/^kv\/sealing\/acme_\d{8}T\d{6}Z_[0-9a-f]{8}\.key\n$/u);
   expect(made.err).toContain('the cluster did not answer; this prefix may already');
-  expect(made.err).toContain('values below acme/ are sealed from now on');
+  expect(made.err).toContain('machines without it still store plain values below acme/');
   expect(made.err).toContain('keep a copy offline: without it, the values are lost');
   const again = await seal('new', 'acme/');
   expect(again.code).toBe(EXIT_CODES.environment);
@@ -68,7 +68,7 @@ test('a new key is first used an hour later, so that it can be distributed befor
 test('the values of all keys are only sealed on request', async () => {
   for (const words of [['new'], ['new', 'a/', '--all']])
     expect(await seal(...words)).toMatchObject({ code: EXIT_CODES.usage });
-  expect((await seal('new', '--all')).err).toContain('values of all keys are sealed');
+  expect((await seal('new', '--all')).err).toContain('plain values of all keys');
   expect((await seal('new', 'x/*')).err).toContain('x/* is taken literally, not as a pattern');
   const names = readdirSync(path.join(cwd, 'kv/sealing')).map((name) => name.split('_')[0]);
   expect(names).toEqual(['acme', 'all', 'beta', 'beta', 'x']);

@@ -216,6 +216,40 @@ describe('the library', () => {
     }
   });
 
+  test('repeats no key path that cannot be opened, whatever it looks like', async () => {
+    const text = 'an-unknown-form-of-secret';
+    const tls = { files: { ca: null, own: { cert: at('c/genesis.json'), key: text } } };
+    const library = [
+      [() => readKeyFile(text, 'client'), 'first argument'],
+      [() => readKeyFile(text.repeat(20), 'client'), 'first argument'],
+      [() => readCluster(at('c'), text), 'second argument'],
+      [() => startNode({ store: at('c/n1'), tls }), 'own.key'],
+    ] as const;
+    for (const [call, name] of library) {
+      const shown = inspect(await call().catch((thrown: unknown) => thrown), { depth: null });
+      expect([shown.includes(name), shown.includes(text)]).toEqual([true, false]);
+    }
+    for (const [name, ...words] of [
+      ['--key', 'get', 'a', `--key=${text}`],
+      ['--tls-key', 'get', 'a', `--tls-key=${text}`],
+      ['--tls-cert', 'start', at('c/n1'), `--tls-cert=${text}`],
+      ['argument file', 'keys', 'show', text],
+    ]) {
+      const { err } = await run(words, { env: { TANGAROA_CLUSTER: at('c'), TANGAROA_DEBUG: '1' } });
+      expect([err.includes(name!), err.includes(text)], err).toEqual([true, false]);
+    }
+  });
+
+  test('hides a key in hexadecimal or base64url that stands for a directory', async () => {
+    for (const text of [
+      Buffer.from(FILES.client).toString('hex'),
+      Buffer.alloc(32, 'secret').toString('base64url'),
+    ])
+      expect(inspect(await readCluster(text).catch((thrown: unknown) => thrown))).not.toContain(
+        text.slice(0, 30),
+      );
+  });
+
   test.for<readonly [string, (text: string) => Promise<unknown>]>([
     ['a URL', (text) => readKeyFile(pathToFileURL(text), 'client')],
     ['swapped arguments', (text) => readKeyFile('client', text as never)],

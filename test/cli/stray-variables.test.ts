@@ -9,7 +9,6 @@ import { fakeEnvironment, run } from './fake-world.ts';
 /** The commands that warn of each flag's variable. */
 const WARNED: Readonly<Record<string, string>> = {
   address: 'init, restore',
-  client: 'init, restore',
   'dead-after': 'change set',
   encrypted: 'change set',
   from: 'scan, export',
@@ -17,10 +16,12 @@ const WARNED: Readonly<Record<string, string>> = {
   nodes: 'restore',
   prefix: 'export',
   to: 'scan, export',
+  unencrypted: 'init, member add, member replace, member move, restore',
 };
 
 /** Why a flag's variable needs no warning. */
 const HARMLESS: Readonly<Record<string, string>> = {
+  client: 'init and restore refuse the name without a role that join takes',
   cluster: 'it is meant to be shared',
   key: 'it is meant to be shared',
   timeout: 'it is meant to be shared',

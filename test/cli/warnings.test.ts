@@ -85,7 +85,15 @@ test(
     expect(await warningsOf(client.submitChange(text))).toEqual(once);
     expect(await warningsOf(client.change(remove))).toEqual([]);
 
-    const command = ['client', 'add', 'reader', '--cluster', own.path('old'), '--json'];
+    const command = [
+      'client',
+      'add',
+      '--role=reader',
+      'reader',
+      '--cluster',
+      own.path('old'),
+      '--json',
+    ];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, [
       CLI_MAIN_PATH,
       ...command,
@@ -97,7 +105,7 @@ test(
 test('a removed key that is added again gets a warning, however the change is made', async () => {
   expect(await warningsInJson('client', 'add', 'second', '--role=admin')).toBeUndefined();
   await stage.do('client', 'remove', 'reader', '--key=admin');
-  const add = ['client', 'add', 'reader', '--key=admin'];
+  const add = ['client', 'add', '--role=reader', 'reader', '--key=admin'];
   expect((await stage.run(...add, '--dry-run')).err).toEqual(REMOVED);
   expect(await warningsInJson(...add, '--dry-run')).toEqual([REMOVED]);
   expect(await warningsInJson(...add)).toEqual([REMOVED]);

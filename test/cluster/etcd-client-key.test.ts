@@ -92,7 +92,7 @@ test('W1: a removed client is reported only for a node with an etcd port, and un
 
   await cluster.spawn('node1', undefined, PORT).ready;
   expect(await why(cluster)).toContain(UNLISTED);
-  await outputOf(cluster, 'client', 'add', await request(cluster, home));
+  await outputOf(cluster, 'client', 'add', '--role=writer', await request(cluster, home));
   await expect.poll(() => why(cluster)).not.toContain('etcd');
 });
 

@@ -192,7 +192,7 @@ test('a node serves etcd clients as long as the cluster lists its client', async
   const joined = await command('join', cluster.dataDirectory('node1'), '--client', 'node1');
   const request = path.join(cluster.cwd, 'client.json');
   writeFileSync(request, joined.out);
-  expect(await command('client', 'add', request)).toMatchObject({ code: 0 });
+  expect(await command('client', 'add', '--role=writer', request)).toMatchObject({ code: 0 });
   await expect.poll(reach, until).toBe('served');
   // P5: all users of this host have the rights of the node's client.
   const role = ['client', 'role', 'node1', 'reader,writer:acme/'];

@@ -45,7 +45,7 @@ test('a change of the state machine restores no older backup, and keeps the key 
   const [old] = await stage.start('old', NODE, options);
   const request = stage.path('node1.json');
   writeFileSync(request, await stage.do('join', stage.path('old/node1'), '--client=node1'));
-  await stage.do('client', 'add', request);
+  await stage.do('client', 'add', '--role=writer', request);
   const recipe = recipeOf('docs/embedding.md', 'backup last');
   expect(await paste(stage, recipe), 'a rehearsal').toBe(0);
   rmSync(stage.path('new'), { recursive: true });

@@ -28,7 +28,8 @@ import {
 } from '../../network/certificates/requests.ts';
 import { generateTlsKeyPair, type CertificateAndKey } from '../../network/certificates/x509.ts';
 import { publicKeyPrefixInCert, stripTrailingDot } from '../../network/tls/owner.ts';
-import { isLoopback, parseUserAddress } from '../../network/user-address.ts';
+import { parseUserAddress } from '../../network/user-address.ts';
+import { isLoopback } from '../../wire/address.ts';
 import { CliError } from '../cli-error.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 import type { JoinRequest } from './join-request.ts';

@@ -12,6 +12,7 @@ import { clientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { ProgressLine } from '../output/progress.ts';
 import { formatEntryTime } from '../output/restore-source.ts';
+import { runsOwnMachine } from '../cluster/sealed-prefix.ts';
 import { readSealingStatus, sealingStatusNotes } from '../output/sealing.ts';
 import { printResult } from '../output/text.ts';
 
@@ -66,7 +67,8 @@ async function backup(session: CliSession, directory: string): Promise<void> {
     const fields = { directory: shown, index: `${index}`, time, bytes, newBytes };
     const text = `the state after entry ${index}, of ${time}: ${formatBytes(bytes)}, of which ${formatBytes(newBytes)} are new\n`;
     const sealing = readSealingStatus(cluster, client.known);
-    await printResult(session, fields, text, sealingStatusNotes(sealing, session));
+    const isUnsealable = sealing.prefixes.length > 0 && (await runsOwnMachine(session, 'local'));
+    await printResult(session, fields, text, sealingStatusNotes(sealing, session, isUnsealable));
   } finally {
     release();
   }

@@ -20,7 +20,7 @@ import {
   type NodeUnderDiagnosis,
 } from '../doctor/files.ts';
 import { checkEtcdCertificate } from '../doctor/etcd-certificate.ts';
-import { checkEtcdClient, readEtcdClientKey } from '../doctor/etcd-client.ts';
+import { checkEtcdClient, newerOf, readEtcdClientKey } from '../doctor/etcd-client.ts';
 import { warningFinding, type DoctorFinding } from '../doctor/finding.ts';
 import {
   checkDisk,
@@ -31,6 +31,7 @@ import {
 import { checkPeers } from '../doctor/peers.ts';
 import { checkPorts } from '../doctor/ports.ts';
 import { checkSealingKeys } from '../doctor/sealing.ts';
+import { checkUnsafeSettings } from '../doctor/unsafe-settings.ts';
 import { JSON_FLAG, START_FLAGS, type JsonFlags, type NodeFlags } from '../flags.ts';
 import type { CliContext, CliCommand } from '../command.ts';
 import { toNodeCommandError } from '../known-error.ts';
@@ -109,7 +110,17 @@ async function examine(
       peers.filter(({ check }) => check !== logTime[0]?.check),
     );
   }
-  return [...found, ...checkEtcdClient(node, clientKey, prediction, epochs.configuration)];
+  const logged = prediction.type === 'opens' ? prediction.configuration : known.configuration;
+  return [
+    ...found,
+    ...checkEtcdClient(node, clientKey, prediction, epochs.configuration),
+    ...checkUnsafeSettings({
+      directory,
+      document: node.genesis.document,
+      configuration: newerOf(logged, epochs.configuration),
+      demandsTls: (tls !== null || certificate.verdict === 'fault') && options.plain !== true,
+    }),
+  ];
 }
 
 function formatFinding(
@@ -154,7 +165,7 @@ export function registerCliCommands(program: CliCommand): void {
     .command('doctor')
     .summary('check a node for problems before it starts')
     .description(
-      'Checks the files, disk, open files, certificate, address, peers, genesis and clock of a node before it starts.',
+      'Checks the files, disk, open files, certificate, address, peers, genesis and clock of a node before it starts, and names unsafe settings of its cluster.',
     )
     .argument('<dir>', 'the data directory of the node')
     .flags(...START_FLAGS, JSON_FLAG)

@@ -24,7 +24,7 @@ export async function readEtcdClientKey(
   return deriveKeyPair((await readKeyFile(file, 'client')).secretKey).publicKey;
 }
 
-function newerOf(first: Configuration, second: Configuration): Configuration {
+export function newerOf(first: Configuration, second: Configuration): Configuration {
   return first.epoch > second.epoch ? first : second;
 }
 
@@ -48,7 +48,7 @@ export function checkEtcdClient(
     }
     case 'no-client': {
       const text = `the cluster lists no client ${self}, so the etcd port stays closed`;
-      const advice = `list the key in ${clientKeyFile(directory, self)} with client add, or omit --etcd if this node only votes`;
+      const advice = `list the key in ${clientKeyFile(directory, self)} with client add --role reader, or omit --etcd if this node only votes`;
       return [warningFinding(CHECK, text, advice)];
     }
     case 'other-key': {

@@ -2,7 +2,8 @@
 import { formatList } from '../../base/text.ts';
 import { MISSING_SEALING_KEY_ADVICE } from '../../client/sealing/seal-error.ts';
 import { ListenError } from '../../network/address.ts';
-import { isLoopback, parseListenAddress } from '../../network/user-address.ts';
+import { parseListenAddress } from '../../network/user-address.ts';
+import { isLoopback } from '../../wire/address.ts';
 import { missingSealingKeys } from '../../server/etcd/missing-sealing-keys.ts';
 import { KeyFileError } from '../../storage/key-files.ts';
 import { readSealingKeyFiles, type StoredSealingKeyFile } from '../../storage/sealing-files.ts';

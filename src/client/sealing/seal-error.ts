@@ -17,3 +17,7 @@ export const MISSING_SEALING_KEY_ADVICE =
 export function describeMissingSealingKey(id: string): string {
   return `sealed with the sealing key ${id}, which is missing here: ${MISSING_SEALING_KEY_ADVICE}`;
 }
+
+/** Q4: neither nodes nor clients can find the values in such a command. */
+export const OWN_MACHINE_IS_UNSEALED =
+  'sealing does not hide the commands of your own state machine: encrypt secrets in your program, before it proposes them';

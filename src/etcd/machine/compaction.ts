@@ -6,6 +6,7 @@ import { limits } from '../../base/limits.ts';
 import { Rejected } from '../../machine/api.ts';
 import { internalBudgetOf, type RawContext, type RawStore } from '../../machine/raw.ts';
 import { updateSparseWriteIndex } from './past-versions.ts';
+import { mayCompact } from './permission.ts';
 import {
   parseHistoryRecordKey,
   newestWriteRecordKey,
@@ -22,11 +23,23 @@ import {
 } from './records.ts';
 import { findNewestWrite, storeRevisionCounters } from './stored-writes.ts';
 import type { EtcdFormatVersion } from './transaction-layout.ts';
+import { castVote, COMPACTION_VOTES_KEY } from './votes.ts';
 import type { RevisionCounters } from './query.ts';
 import { endOfRevision, type KeyWrite, type WriteId } from './write.ts';
 import type { EtcdMachineSizes } from './sizes.ts';
 
-export function compactHistory(revision: number, state: RevisionCounters, store: RawStore): void {
+/** W27: the command of a client without the right to compact is a voter's vote. */
+export function applyCompaction(
+  revision: number,
+  state: RevisionCounters,
+  context: RawContext,
+): void {
+  if (mayCompact(context.client.role)) return compactHistory(revision, state, context.state);
+  const agreed = castVote(COMPACTION_VOTES_KEY, Math.min(revision, state.revision), context);
+  if (agreed > state.compacted) compactHistory(agreed, state, context.state);
+}
+
+function compactHistory(revision: number, state: RevisionCounters, store: RawStore): void {
   if (revision > state.revision) throw new Rejected('future-revision', String(state.revision));
   if (revision <= state.compacted) throw new Rejected('compacted', String(state.compacted));
   store.put(

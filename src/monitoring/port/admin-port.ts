@@ -18,7 +18,7 @@ import {
 import { listenOnAllAddresses } from '../../network/listen.ts';
 import { createSerialHttpServer } from '../../network/serial-http-server.ts';
 import { StrangerConnections } from '../../network/stranger-connections.ts';
-import { isLoopback } from '../../network/user-address.ts';
+import { isLoopback } from '../../wire/address.ts';
 import type { ServerSentEventHub } from './event-streams.ts';
 import { checkAdminRequest, SECURITY_HEADERS } from './guard.ts';
 import { METRICS_CONTENT_TYPE } from './exposition.ts';

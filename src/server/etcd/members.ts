@@ -5,7 +5,7 @@ import type { TangaroaClient } from '../../client/client.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { ClusterMember, Endpoint } from '../../etcd/api/ports.ts';
 import { formatAddress, parseAddress } from '../../network/address.ts';
-import { isLoopback } from '../../network/user-address.ts';
+import { isLoopback } from '../../wire/address.ts';
 import { parseStatusReport } from '../../wire/report.ts';
 
 /** Nodes answer status queries immediately, so a short timeout suffices. */

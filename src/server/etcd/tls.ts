@@ -28,7 +28,7 @@ import {
   whyCertNamesNoClient,
   type CertificateOwner,
 } from '../../network/tls/owner.ts';
-import { isLoopback } from '../../network/user-address.ts';
+import { isLoopback } from '../../wire/address.ts';
 import type { Logger } from '../../replica/ports.ts';
 import { setSecureContext } from '../../platform/internals.ts';
 import { WILDCARD_HOSTS } from './members.ts';

@@ -9,7 +9,7 @@ test.each([1, 2])(
     // This cluster applies no changes, so one that is sent times out.
     const cluster = new FakeCluster(size);
     const client = cluster.client({ secretKey: ADMIN_KEY, timeoutMs: 1_000 });
-    const steps = client.change({ type: 'move-member', id: 'n1', address: 'n1.invalid:7101' });
+    const steps = client.change({ type: 'move-member', id: 'n1', address: 'n1.localhost:7101' });
     expect(await cluster.failureOf(steps.next())).toMatchObject({ code: 'timeout' });
     expect(cluster.node(1).changes).not.toHaveLength(0);
   },
@@ -20,7 +20,7 @@ test('the links are tried no longer than the timeout of the change', async () =>
   const client = cluster.client({ secretKey: ADMIN_KEY });
   await cluster.until(client.put('a', '1'));
   for (const node of cluster.nodes) node.neverWelcomes = true;
-  const edit = { type: 'move-member', id: 'n1', address: 'n1.invalid:7101' } as const;
+  const edit = { type: 'move-member', id: 'n1', address: 'n1.localhost:7101' } as const;
   const error = await cluster.failureOf(client.change(edit, { timeoutMs: 1_000 }).next(), 1_500);
   expect(error).toMatchObject({ code: 'unreachable', outcome: 'not-applied' });
 });

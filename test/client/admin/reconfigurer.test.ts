@@ -81,7 +81,7 @@ describe('a change', () => {
     const stage = new Stage();
     const move = (id: string, ignoreUnreachable = false): Promise<void> => {
       const edit = { type: 'move-member', id, address: `${id}.invalid:7101` } as const;
-      return stage.follow(stage.client.change(edit, { ignoreUnreachable }));
+      return stage.follow(stage.client.change(edit, { ignoreUnreachable, unencrypted: true }));
     };
     stage.cluster.node(4).stop();
     await stage.until(move('n3'));
@@ -147,7 +147,7 @@ describe('a change', () => {
     const standby = {
       type: 'add-standby',
       id: 'n9',
-      address: 'h:9',
+      address: 'localhost:9',
       publicKey: publicKeyOf(79),
     } as const;
     const old = new Stage();
@@ -167,7 +167,7 @@ describe('a change', () => {
     // A later standby changes nothing that an administrator has set meanwhile.
     const edit = { type: 'set', replacesConvicted: false, deadAfterMs: null } as const;
     await next.until(next.follow(next.client.change(edit)));
-    const another = { ...standby, id: 'n8', address: 'h:8', publicKey: publicKeyOf(80) };
+    const another = { ...standby, id: 'n8', address: 'localhost:8', publicKey: publicKeyOf(80) };
     await next.until(next.follow(next.client.change(another)));
     expect(next.present).toMatchObject({ standbys: ['n8', 'n9'], replacesConvicted: false });
     const strict = new Stage();

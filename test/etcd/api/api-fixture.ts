@@ -59,9 +59,11 @@ export class EtcdApiFixture extends EtcdClient implements AsyncDisposable {
           }),
         ),
       log: (level, code, text) => {
-        if (level === 'info') logged.push(text);
+        if (level === 'info' || code === 'etcd-write-denied') logged.push(text);
         assert(
-          level === 'debug' || level === 'info' || code === 'etcd-watch-waits',
+          level === 'debug' ||
+            level === 'info' ||
+            ['etcd-watch-waits', 'etcd-write-denied'].includes(code),
           `${code}: ${text}`,
         );
       },

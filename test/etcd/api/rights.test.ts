@@ -154,3 +154,16 @@ test("P5: on a loopback address, etcd clients have the rights of the node's clie
   stage.server.checkRoles();
   expect(await watch.next()).toMatchObject({ code: UNAVAILABLE });
 });
+
+test("W1, W15: a reader's server denies writes as etcd does, and logs the remedy once", async () => {
+  await using stage = await EtcdApiFixture.open();
+  await stage.put('a', '1');
+  stage.node.role = 'reader';
+  await stage.call('Range', { key: 'a' });
+  await stage.call('Txn', { success: [get('a')] });
+  expect(stage.logged).toEqual([]);
+  expect(await stage.call('LeaseGrant', { TTL: 60 })).toMatchObject(DENIED);
+  expect(await stage.call('DeleteRange', { key: 'a' })).toMatchObject(DENIED);
+  expect(await stage.call('Compact', { revision: 2 })).toMatchObject(DENIED);
+  expect(stage.logged).toEqual([expect.stringContaining('tangaroa client role n2 writer:')]);
+});

@@ -358,3 +358,21 @@ test('W21: each page of a compared range counts', async () => {
   expect(await compare('LESS', 'f')).not.toHaveProperty('succeeded');
   expect(await compare('GREATER', 'c')).not.toHaveProperty('succeeded');
 });
+
+test('W21: without the key of a sealed prefix, a read of one key fails, and a list shows what is stored', async () => {
+  let sealed: readonly string[] = [];
+  const known = {
+    epoch: 0,
+    get sealed() {
+      return sealed;
+    },
+  };
+  await using stage = await EtcdApiFixture.open(null, () => ({ known }));
+  const value = Buffer.from(sealer.seal(Buffer.from('a1'), Buffer.from('secret')));
+  await stage.call('Put', { key: 'a1', value });
+  expect(await stage.call('Range', { key: 'a1' })).toMatchObject({ count: '1' });
+  sealed = ['a'];
+  const refusal = { code: 9, details: expect.stringContaining('which is missing here') as string };
+  expect(await stage.call('Range', { key: 'a1' })).toMatchObject(refusal);
+  expect(await stage.call('Range', { key: 'a', range_end: 'b' })).toMatchObject({ count: '1' });
+});

@@ -1,6 +1,7 @@
 /** W15: tests that HTTP/2 serves everything that HTTP/1 serves, with the same answers. */
 import { Agent, request as ask, type IncomingMessage } from 'node:http';
 import { connect, constants, type IncomingHttpHeaders } from 'node:http2';
+import { hostname } from 'node:os';
 import { text as textOf } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { once } from '../../support/wait.ts';
@@ -123,4 +124,18 @@ test('W15: a call over HTTP/2 does not end with another call of its connection',
   await textOf(post('/v3/kv/put', put('YQ==')));
   expect((await lines.next()).value).toContain('"events"');
   session.destroy();
+});
+
+test('W14: a web page cannot read the metrics under its own name, but etcd clients may use any', async () => {
+  await using stage = await EtcdApiFixture.open();
+  const { address } = stage.server;
+  const statusOf = async (host: string, path = '/metrics'): Promise<readonly number[]> => [
+    (await over1(address, { path, headers: { host } })).status,
+    (await over2(address, { path, headers: { ':authority': host } })).status,
+  ];
+  for (const path of ['/metrics', '//metrics?a'])
+    expect(await statusOf('page.example:2379', path)).toEqual([403, 403]);
+  for (const host of ['localhost:2379', '[::1]:2379', hostname()])
+    expect(await statusOf(host)).toEqual([200, 200]);
+  expect(await statusOf('etcd.internal', '/version')).toEqual([200, 200]);
 });

@@ -6,7 +6,7 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import type { AccessMode, Role } from '../../../base/role.ts';
+import { mayWrite, type AccessMode, type Role } from '../../../base/role.ts';
 import { peerCertificateOf } from '../../../network/tls/channel.ts';
 import { mayCompact, permitsAccesses, accessToAllKeys } from '../../machine/permission.ts';
 import type { WaitingEtcdCaller } from '../calls.ts';
@@ -27,6 +27,8 @@ export interface AccessControlDeps {
   ) => Promise<boolean>;
   /** Rejects unless a quorum answers. */
   readonly confirmQuorum?: () => Promise<unknown>;
+  /** Called once for each role of the server's own client, when that role is too weak for a caller's write. */
+  readonly onOwnDenial?: (role: Role) => void;
 }
 
 /** Undefined for a plaintext connection, and null for a TLS connection without a client certificate. */
@@ -44,9 +46,22 @@ function isLinearizableRange(
   return method === 'etcdserverpb.KV.Range' && request.serializable !== true;
 }
 
+/** The owners of leases are not looked up, so this finds only the denials that the request alone explains. */
+function deniesWrite(role: Role, method: string, request: object): boolean {
+  if (method === 'etcdserverpb.KV.Range') return false;
+  if (method === 'etcdserverpb.KV.Compact') return !mayCompact(role);
+  if (method === 'etcdserverpb.Lease.LeaseGrant') return !mayWrite(role);
+  const { keys } = keysAndLeasesOfCall(method, request);
+  return !permitsAccesses(
+    role,
+    keys.filter(({ access }) => access === 'write'),
+  );
+}
+
 export class AccessControl {
   readonly #deps: AccessControlDeps;
   readonly #identities = new Map<Socket, ConnectionIdentity>();
+  #reportedRole: Role | null = null;
 
   constructor(deps: AccessControlDeps) {
     this.#deps = deps;
@@ -85,6 +100,17 @@ export class AccessControl {
     return role;
   }
 
+  /** W15: the caller gets only etcd's `permission denied`, so the log must name the remedy. */
+  #reportOwnDenial(role: Role, method: string, request: object): void {
+    const own = this.#deps.ownRole();
+    if (own === null || own === 'writer' || own === 'admin' || own === this.#reportedRole) return;
+    if (!deniesWrite(own, method, request)) return;
+    // A stronger role for the server would not help a caller whose own role is too weak.
+    if (role !== own && deniesWrite(role, method, request)) return;
+    this.#reportedRole = own;
+    this.#deps.onOwnDenial?.(own);
+  }
+
   /** Checks the rights for a request, and for each further request of a stream. @throws EtcdError */
   async check(
     socket: Socket,
@@ -93,6 +119,7 @@ export class AccessControl {
     caller: WaitingEtcdCaller,
   ): Promise<void> {
     const role = this.roleOf(socket);
+    this.#reportOwnDenial(role, method, request);
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
     const { keys, leases } = keysAndLeasesOfCall(method, request);

@@ -7,7 +7,7 @@ import { checkEtcdKey, checkValueSize } from '../kv/check.ts';
 import { toKeyValue } from '../kv/key-value.ts';
 import { toProtoInt64 } from '../messages/numbers.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
-import { unsealErrorOf } from '../state/sealing.ts';
+import { singleValueErrorOf } from '../state/sealing.ts';
 import { LockQueues, type LockQueueEntry, type LockQueueDeps } from './queue.ts';
 
 const NO_VALUE = new Uint8Array();
@@ -101,7 +101,7 @@ export class LockElectionService {
 
 /** @throws EtcdError if the value is sealed, and cannot be opened here (W21) */
 function leaderIn(first: KeyWrite): OutboundProto<'KeyValue'> {
-  const unopened = unsealErrorOf(first);
+  const unopened = singleValueErrorOf(first);
   if (unopened !== null) throw unopened;
   return toKeyValue(first);
 }

@@ -1,0 +1,47 @@
+/** L1, W1: says what a cluster with nodes on other machines refuses by default, and how to allow it. */
+import type { Invocation } from '../../base/hint.ts';
+import { mayWrite, permittedPrefixes } from '../../base/role.ts';
+import { formatList } from '../../base/text.ts';
+import { leavesLoopback } from '../../client/admin/remote-defaults.ts';
+import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
+import type { GenesisDocument } from '../../wire/genesis.ts';
+
+export const ENCRYPTED_BY_DEFAULT_NOTE =
+  'links are encrypted, because a node has an address other than loopback. Browsers then need nodes with certificates, and HTTP proxies cannot pass the links (docs/tls.md). --unencrypted leaves them plain';
+
+export function mayWriteAllKeys(role: string): boolean {
+  return role === 'admin' || permittedPrefixes(role, 'write').includes('');
+}
+
+/** The clients with which the nodes of an etcd cluster write. */
+export function clientsOfNodes({ clients, members }: Configuration): readonly ClientRecord[] {
+  return clients.filter(({ name }) => members.some(({ id }) => id === name));
+}
+
+/** For an etcd cluster: names the nodes whose programs cannot write. */
+export function readingNodeNotes(configuration: Configuration, run: Invocation): readonly string[] {
+  const names = clientsOfNodes(configuration).flatMap(({ name, role }) =>
+    mayWrite(role) ? [] : name,
+  );
+  if (names.length === 0) return [];
+  return [
+    `etcd programs can only read through ${formatList(names)}, so that no single machine can destroy the data. Let them write through a gateway on a machine without a node, or give their node only what they need: ${run.asAdmin('client role')} ${names[0]} writer:PREFIX`,
+  ];
+}
+
+/** For the change that gives a cluster on loopback its first node on another machine. */
+export function leftLoopbackWarnings(
+  before: Configuration,
+  after: Configuration,
+  { service }: Pick<GenesisDocument, 'service'>,
+  run: Invocation,
+): readonly string[] {
+  if (!leavesLoopback(before, after)) return [];
+  const links = after.encrypted && !before.encrypted ? [ENCRYPTED_BY_DEFAULT_NOTE] : [];
+  if (service !== 'etcd') return links;
+  const writers = clientsOfNodes(after).flatMap(({ name, role }) =>
+    mayWriteAllKeys(role) ? name : [],
+  );
+  const unsafe = `${formatList(writers)} may each delete all keys. ${run.program} doctor, on such a node, says how to end that`;
+  return [...links, ...readingNodeNotes(after, run), ...(writers.length === 0 ? [] : [unsafe])];
+}
