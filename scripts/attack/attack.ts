@@ -80,6 +80,8 @@ export interface OutsiderAttack extends AttackDescription {
   readonly lurks?: true;
   /** The role of the client whose key was stolen; `writer` by default. */
   readonly role?: Role;
+  /** Whether the attack continues in an etcd cluster, with the clients of the attacker's nodes. */
+  readonly usesEtcdClients?: true;
   /** Further flags for `init`, such as limits. */
   readonly flags?: readonly string[];
   /** Attacks until `outside.stop` aborts, and closes everything that it opened before it resolves. */

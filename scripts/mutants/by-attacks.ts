@@ -318,7 +318,34 @@ const TLS_FLOODS: readonly AttackPair[] = [
   },
 ];
 
-const PLAIN_PAIRS: readonly AttackPair[] = [...DATA, ...CLIENTS, ...PROGRESS, ...STRANGERS];
+const ETCD_CLIENTS: readonly AttackPair[] = [
+  {
+    attack: 'abuse-etcd-client',
+    mutant: mutantNamed('one-vote-suffices'),
+    harm: /ended a live lease/u,
+    guarantees: ["delete etcd's keys"],
+  },
+  {
+    attack: 'abuse-etcd-client',
+    flags: ['--encrypted'],
+    mutant: mutant(
+      'remote-nodes-write',
+      'W1',
+      'a node on another machine may only read by default',
+      ["isRemote && protocol !== 'raft' ? 'reader' : 'writer'", "'writer' as const"],
+    ),
+    harm: /deleted a key/u,
+    guarantees: ["delete etcd's keys"],
+  },
+];
+
+const PLAIN_PAIRS: readonly AttackPair[] = [
+  ...DATA,
+  ...CLIENTS,
+  ...ETCD_CLIENTS,
+  ...PROGRESS,
+  ...STRANGERS,
+];
 
 function overTls(attack: string): AttackPair {
   const pair = PLAIN_PAIRS.find((one) => one.attack === attack);

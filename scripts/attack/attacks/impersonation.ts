@@ -208,4 +208,19 @@ export const IMPERSONATION_ATTACKS: readonly AttackDefinition[] = [
       await client.flood(4, forbiddenCommands);
     },
   },
+  {
+    name: 'abuse-etcd-client',
+    tries:
+      "a traitor writes with a reader's key, and then uses the etcd client of its node to delete keys, end and keep leases, and discard the history",
+    holds:
+      "on separate machines, a node's client may only read (W1, P2). Leases end, and the history is compacted, only by the votes of f+1 voters (W27)",
+    by: 'outsider',
+    protocols: ['tangaroa'],
+    role: 'reader',
+    usesEtcdClients: true,
+    act: async (outside) => {
+      await using client = new FaultyClient(outside);
+      await client.flood(4, forbiddenCommands);
+    },
+  },
 ];

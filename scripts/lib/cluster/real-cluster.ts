@@ -29,7 +29,7 @@ export const DEFAULT_NODE_NAMES: readonly string[] = nodeNames(4);
 const ACCUSATION =
   /"(?:peer-closed|evidence|rogue|conflict)"|^(?=.*"(?:client-closed|dial-failed|handshake-rejected)").*(?:signature|malformed|invalid)/u;
 
-function nodeNames(count: number): readonly string[] {
+export function nodeNames(count: number): readonly string[] {
   return Array.from({ length: count }, (_, at) => `node${at + 1}`);
 }
 

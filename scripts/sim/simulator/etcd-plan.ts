@@ -7,6 +7,8 @@ import { randomAttackTrigger, type AttackCatalogue } from '../../adversary/rando
 export interface SimEtcdPlan {
   /** The honest nodes that run an etcd server. */
   readonly servers: readonly NodeId[];
+  /** W27: the further nodes whose clients are readers. The honest ones vote without a port, and traitors abuse that right. */
+  readonly readers?: readonly NodeId[];
   /** How many gateways there are, which are servers without a node (W19). */
   readonly gateways: number;
   /** How many etcd clients write and read, besides those that watch or hold leases. */
@@ -24,19 +26,32 @@ export interface SimEtcdPlan {
 }
 
 /** The client names of the etcd servers. A node's server uses the name of its node (W1). */
-export function etcdServerClientNames({ servers, gateways }: SimEtcdPlan): readonly string[] {
-  return [...servers, ...Array.from({ length: gateways }, (_, i) => `gateway-${i + 1}`)];
+export function etcdServerClientNames({
+  servers,
+  gateways,
+  readers = [],
+}: SimEtcdPlan): readonly string[] {
+  return [
+    ...servers,
+    ...Array.from({ length: gateways }, (_, i) => `gateway-${i + 1}`),
+    ...readers,
+  ];
 }
 
 export function randomEtcdPlan(
   random: Random,
-  fixed: { readonly honest: readonly NodeId[]; readonly attacks: readonly string[] | null },
+  fixed: {
+    readonly members: readonly NodeId[];
+    readonly honest: readonly NodeId[];
+    readonly attacks: readonly string[] | null;
+  },
   { onAnswers }: AttackCatalogue,
 ): SimEtcdPlan {
   const at = random.below(fixed.honest.length);
   const inTurn = [...fixed.honest.slice(at), ...fixed.honest.slice(0, at)];
   const servers = inTurn.slice(0, random.between(0, 2));
   const attacks = onAnswers.filter(() => fixed.attacks === null && random.chance(1, 2));
+  const hasReaders = fixed.attacks === null && fixed.honest.length < fixed.members.length;
   return {
     servers,
     // There is always a gateway, because nodes may leave and some server has to expire the leases.
@@ -47,5 +62,7 @@ export function randomEtcdPlan(
     attacks: attacks.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) })),
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     seals: random.chance(1, 3),
+    readers:
+      hasReaders && random.chance(1, 2) ? fixed.members.filter((id) => !servers.includes(id)) : [],
   };
 }

@@ -272,6 +272,12 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
     isOn: ({ etcd }) => etcd !== null,
     off: (plan) => ({ ...plan, etcd: null }),
   },
+  'etcd-votes': {
+    protocol: 'tangaroa',
+    what: 'with etcd: nodes that may only read vote to end leases and to compact, and traitors vote at once (W27)',
+    isOn: ({ etcd }) => (etcd?.readers ?? []).length > 0,
+    off: (plan) => ({ ...plan, etcd: plan.etcd && { ...plan.etcd, readers: [] } }),
+  },
   twins: ofTraitors(
     'twin',
     'two honest processes have one key, and each receives what the other does not',

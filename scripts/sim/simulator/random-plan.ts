@@ -181,7 +181,11 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
         : null,
     etcd:
       !isRaft && honest.length > 0 && (maybe('etcd', RARELY) || fixed.etcd)
-        ? randomEtcdPlan(of('servers'), { ...fixed, honest }, catalogue)
+        ? randomEtcdPlan(
+            of('servers'),
+            { ...fixed, members: genesisNodeNames(nodes), honest },
+            catalogue,
+          )
         : null,
     expiry: maybe('expiry') || mustWatch,
     watches:

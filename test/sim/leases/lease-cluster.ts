@@ -19,9 +19,11 @@ export class LeaseCluster {
   syncMs: (node: NodeId) => number = () => 0;
   readonly #servers = new Map<string, SimNodeEtcdServer | SimGateway>();
 
-  constructor(roundTripMs = 2, parameters = DEFAULT_PARAMETERS) {
+  /** W27: the clients of `readers` may only read. */
+  constructor(roundTripMs = 2, parameters = DEFAULT_PARAMETERS, readers: readonly NodeId[] = []) {
     const idle = { programs: 0, thinkMsMax: 0, hasLargeValues: false, seals: false };
-    const etcd = { ...idle, servers: NODES, gateways: 1, attacks: [], liesAlone: false };
+    const servers = NODES.filter((id) => !readers.includes(id));
+    const etcd = { ...idle, servers, readers, gateways: 1, attacks: [], liesAlone: false };
     const calm = { parameters, valueBytesMax: 0 };
     this.timed = new TimedCluster({ etcd, calm, stormMs: 0, changes: reconfigurationPlanWith() });
     this.timed.delay = () => roundTripMs / 2;

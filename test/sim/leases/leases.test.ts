@@ -9,7 +9,7 @@ import { toProtoInt64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { encodeEtcdCommand, type LeaseGrantCommand } from '../../../src/etcd/machine/command.ts';
 import type { ConfigurationChanger } from '../../../scripts/sim/simulator/changes/next-change.ts';
 import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
-import { SimNodeEtcdServer } from '../../../scripts/sim/simulator/etcd/servers.ts';
+import { SimGateway, SimNodeEtcdServer } from '../../../scripts/sim/simulator/etcd/servers.ts';
 import { GATEWAY, LeaseCluster, NODES } from './lease-cluster.ts';
 
 const LOST_MS = 1e8;
@@ -221,3 +221,44 @@ test.for([1_000, 30_000])(
     expect(leases.filter((lease) => cluster.has(lease))).toEqual([]);
   },
 );
+
+test.for([
+  { servers: NODES, ends: true },
+  { servers: ['n3', 'n4'], ends: true },
+  { servers: ['n1'], ends: false },
+])(
+  'W27: the votes of $servers end an abandoned lease in time: $ends',
+  async ({ servers, ends }) => {
+    const cluster = await new LeaseCluster(2, DEFAULT_PARAMETERS, NODES).open(servers);
+    await cluster.run(10_000);
+    await grantAll(cluster, [{ lease: 1n, ttl: 10 }]);
+    const lateMs = await lateMsOf(cluster, 10);
+    expect(cluster.has(1)).toBe(!ends);
+    if (ends) expect(lateMs).toBeLessThan(5_100);
+  },
+);
+
+test('W27: voters end no lease that is renewed, although the quorum is lost for longer than its TTL', async () => {
+  const cluster = await new LeaseCluster(2, DEFAULT_PARAMETERS, NODES).open([...NODES, GATEWAY]);
+  await cluster.finish(cluster.grant(GATEWAY, 1, 10));
+  void cluster.keep(GATEWAY, 1, 10);
+  await cluster.run(20_000);
+  cluster.stallDisks(['n3', 'n4'], 30_000);
+  await cluster.run(60_000);
+  expect(cluster.has(1)).toBe(true);
+});
+
+test('W27: voters compact the history after an hour', async () => {
+  const cluster = await new LeaseCluster(2, DEFAULT_PARAMETERS, NODES).open(['n2', 'n3']);
+  const { world } = cluster.timed;
+  const gateway = new SimGateway(GATEWAY, world, null).endpoint;
+  for (const value of ['old', 'new'])
+    await cluster.finish(gateway.call('KV.put', { key: utf8('a/key'), value: utf8(value) }));
+  gateway.close();
+  await cluster.run(3_500_000);
+  await cluster.finish(cluster.revisionAt('n2', { revision: 2 }));
+  await cluster.run(300_000);
+  await expect(cluster.finish(cluster.revisionAt('n2', { revision: 2 }))).rejects.toThrow(
+    'compacted',
+  );
+});

@@ -62,6 +62,8 @@ export const CHECKER_DESCRIPTIONS = {
     'each response to an etcd client shows the state at the revision in its header, and is no staler than guaranteed; no write is executed twice',
   'etcd watches': 'a watch receives each event once, in order',
   'etcd leases': 'no lease expires early, and every lease eventually expires',
+  'etcd votes':
+    'a node that may only read changes nothing, except by a vote that f other voters share',
   'etcd locks':
     'a program that got a lock or won an election has the oldest key, until it releases it or its lease ends',
   'client traffic':

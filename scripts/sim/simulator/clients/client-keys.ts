@@ -66,9 +66,10 @@ export class SimClientKeys {
       ...some('honest', clients),
       ...some('faulty', faultyClients, clients),
       ...some('program', programs),
-      ...(etcd === null ? [] : etcdServerClientNames(etcd)).map((name, i) =>
-        keyHolder('server', i, name),
-      ),
+      ...(etcd === null ? [] : etcdServerClientNames(etcd)).map((name, i): SimClientIdentity => ({
+        ...keyHolder('server', i, name),
+        role: etcd?.readers?.some((id) => id === name) === true ? 'reader' : 'writer',
+      })),
       ...(plan.changes === null ? [] : some('administrator', ADMINISTRATORS)),
       ...(plan.changes === null ? [] : some('guest', GUESTS)),
       ...(plan.versions === undefined

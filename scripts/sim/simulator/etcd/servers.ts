@@ -25,7 +25,7 @@ import { SimEtcdServer } from './server.ts';
 import { simulatedServerClock } from './time.ts';
 
 /** Opens the Tangaroa client that an etcd server uses. `name` is that client's name in the configuration. */
-function libraryOf(
+export function libraryOf(
   name: string,
   world: SimCluster,
   epochs: readonly EpochProof[] = [],
@@ -57,6 +57,7 @@ function servicesOf(
     sealer,
     cluster: genesis.clusterId,
     ownRole: () => history.configuration.clients.find(({ name }) => name === own)?.role ?? null,
+    mayVote: () => history.configuration.voters.some((id) => id === own),
     members: () => Promise.resolve([]),
     log: (_, code, text) => trace.add(scheduler.nowMs, own, `server: ${code}: ${text}`),
   });
