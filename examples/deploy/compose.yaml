@@ -31,7 +31,7 @@ services:
     entrypoint: [sh, -c]
     command:
       - >-
-        test -e /data/genesis.json || exec tangaroa init /data --encrypted
+        test -e /data/genesis.json || exec tangaroa init /data
         --address n1=n1:7101 --address n2=n2:7101 --address n3=n3:7101 --address n4=n4:7101
     volumes: [cluster:/data]
     healthcheck: { disable: true }

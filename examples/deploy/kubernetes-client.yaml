@@ -31,4 +31,4 @@ spec:
         defaultMode: 0440
         items:
           - { key: genesis.json, path: genesis.json }
-          - { key: writer.key, path: clients/writer.key }
+          - { key: office.key, path: clients/office.key }

@@ -1,7 +1,6 @@
 /** The calls of etcd's gRPC API that the move needs. */
 /// <reference types="node" />
 import { Buffer } from 'node:buffer';
-import { readFileSync } from 'node:fs';
 import { connect } from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import protobuf from 'protobufjs';
@@ -43,9 +42,8 @@ export class Etcd {
   /** @type {User | undefined} */
   #user;
 
-  /** @param {string} url @param {(string | undefined)[]} tlsFiles the authority, the certificate and its key */
-  constructor(url, tlsFiles) {
-    const [ca, cert, key] = tlsFiles.map((file) => file && readFileSync(file));
+  /** @param {string} url @param {(Buffer | undefined)[]} tls the authority, the certificate and its key */
+  constructor(url, [ca, cert, key]) {
     this.#url = url;
     this.#tls = { ca, cert, key };
   }
@@ -61,7 +59,13 @@ export class Etcd {
   isTangaroa() {
     return this.#call('Maintenance', 'HashKV', { revision: Number.MAX_SAFE_INTEGER }).then(
       () => false,
-      (/** @type {Error} */ error) => error.message.includes('Tangaroa does not support'),
+      (/** @type {Error} */ error) => {
+        if (!error.message.includes('permission denied'))
+          return error.message.includes('Tangaroa does not support');
+        throw new Error(
+          `nothing was copied: ${this.#url} may not write all keys. As NEW, name a gateway that may: tangaroa gateway --key writer --etcd 2390`,
+        );
+      },
     );
   }
 

@@ -25,6 +25,8 @@ export const KEEPS_UMASK = 'test "$(umask)" = 0077';
 
 /** What etcdctl prints after a put. It may also log its retries. */
 const OK: unknown = expect.stringMatching(/^OK$/mu);
+const DENIED: unknown = expect.stringContaining('permission denied');
+const HEALTHY: unknown = expect.stringContaining('is healthy');
 
 async function expectSoon(read: () => Promise<unknown>, expected: unknown): Promise<void> {
   await expect.poll(read, WAIT).toEqual(expected);
@@ -106,9 +108,31 @@ export class Installation implements AsyncDisposable {
 
   async connectRemoteProgram(): Promise<void> {
     await this.follow('etcd#Give a program its certificate');
-    await this.followForEach('etcd', 'TANGAROA_ETCD');
+    await this.#openPorts(this.#members);
     await this.follow('etcd', 'nodes.pem');
     this.#hasRemoteProgram = true;
+  }
+
+  /** Takes the steps of "Open a node's port". A node may have inherited the programs' role. */
+  async #openPorts(nodes: readonly number[]): Promise<void> {
+    const { clients } = JSON.parse(await this.operator.ask('tangaroa client list --json')) as {
+      readonly clients: readonly Record<string, string>[];
+    };
+    const readers = nodes.filter((at) =>
+      clients.some(({ name, role }) => name === `n${at}` && role === 'reader'),
+    );
+    await this.followForEach('etcd', 'client role', readers);
+    await this.followForEach('etcd', 'TANGAROA_ETCD', nodes);
+  }
+
+  /** Runs `work` while the tutorial's gateway runs on the workstation, if the cluster is of that kind. */
+  async withGateway(work: () => Promise<unknown>): Promise<void> {
+    await this.follow('tutorial', 'tangaroa gateway');
+    try {
+      await work();
+    } finally {
+      if (this.#isEtcd) await this.operator.interrupt();
+    }
   }
 
   /** Takes the steps for remote etcd programs to which a section links, and no others. */
@@ -116,20 +140,25 @@ export class Installation implements AsyncDisposable {
     if (!this.#hasRemoteProgram) return;
     const text = sectionOf(where);
     if (text.includes('#open-a-nodes-port)')) {
-      await this.followForEach('etcd', 'TANGAROA_ETCD', newcomers);
+      await this.#openPorts(newcomers);
       await this.followEtcdLinks("etcd#Open a node's port");
     }
     if (text.includes('#let-a-program-trust-the-nodes)')) await this.follow('etcd', 'nodes.pem');
   }
 
   async put(key: string, value: string): Promise<void> {
-    if (this.#isEtcd) await this.operator.typeOn(1, `etcdctl put ${key} ${value}`);
+    if (this.#isEtcd)
+      await this.withGateway(() => this.operator.ask(`etcdctl put ${key} ${value}`));
     else await this.operator.ask(`tangaroa put ${key} ${value}`);
   }
 
   async get(key: string): Promise<string> {
     if (!this.#isEtcd) return this.operator.ask(`tangaroa get ${key}`);
-    return (await this.hosts.run(1, `etcdctl get ${key} --print-value-only`)).stdout.trim();
+    let value = '';
+    await this.withGateway(async () => {
+      value = await this.operator.ask(`etcdctl get ${key} --print-value-only`);
+    });
+    return value;
   }
 
   /** Checks that exactly the expected voters and standbys are up, as the client in `directory` of the host `at` sees them. */
@@ -147,12 +176,14 @@ export class Installation implements AsyncDisposable {
     await expectSoon(listed, [...voters, ...standbys].sort());
   }
 
-  /** Checks the members, and writes: with etcd, through each of their ports. */
+  /** Checks the members, and writes. With etcd, each port must refuse what its role lacks, and serve the remote program. */
   async expectHealthy(): Promise<void> {
     await this.expectMembers();
     if (!this.#isEtcd) return this.put('healthy', 'yes');
+    if (!this.#hasRemoteProgram) await this.put('healthy', 'yes');
     for (const at of this.#members) {
-      await expectSoon(() => this.operator.typeOn(at, 'etcdctl put healthy yes'), OK);
+      await expectSoon(() => this.operator.typeOn(at, "! etcdctl del '' --from-key"), DENIED);
+      await expectSoon(() => this.operator.typeOn(at, 'etcdctl endpoint health'), HEALTHY);
       if (!this.#hasRemoteProgram) continue;
       const put = this.#recipeFor(at, 'etcd', '--cacert ca.pem');
       await expectSoon(() => this.operator.type(put, PROGRAMS), OK);

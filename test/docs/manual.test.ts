@@ -20,8 +20,8 @@ const AS_SERVICE = 'runuser -u tangaroa --';
 
 /** The name of each kind, its flags of `init`, and the marks that apply to it. */
 const KINDS: readonly (readonly [string, string, readonly Feature[]])[] = [
-  ['encrypted key-value', '--encrypted', ['encryption']],
-  ['encrypted etcd', '--encrypted --service etcd', ['encryption', 'etcd']],
+  ['encrypted key-value', '', ['encryption']],
+  ['encrypted etcd', '--service etcd', ['encryption', 'etcd']],
   ['etcd with an authority', '--tls --service etcd', ['an authority', 'etcd']],
 ];
 
@@ -95,7 +95,9 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
   test('the tutorial, with a copy that fails', async () => {
     await site.install([...FOUNDERS, PROGRAMS, WORKSTATION]);
     expect(await ask('cat /opt/tangaroa/release')).toBe('first');
-    const init = operator.recipe('tutorial', 'tangaroa init').replace('--encrypted', flags);
+    const init = operator
+      .recipe('tutorial', 'tangaroa init')
+      .replace('init cluster', `$& ${flags}`);
     await copyWithFailure('tutorial', init);
     await site.startService(FOUNDERS);
     // The same command deletes nothing of a machine that is done.
@@ -157,14 +159,17 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     await site.follow('backups', 'tangaroa backup');
     await site.put('fruit/apple', 'ruined');
     await site.put('fruit/pear', 'later');
-    await site.follow('operations#Free disk space', isEtcd ? 'etcdctl' : 'tangaroa put', 1);
+    await site.withGateway(() =>
+      site.follow('operations#Free disk space', isEtcd ? 'etcdctl' : 'tangaroa put'),
+    );
     await site.follow('backups', 'tangaroa audit');
     if (isEtcd) {
-      expect(await site.follow('backups', 'etcdctl watch', 1)).not.toContain('good');
-      await expect(site.follow('backups', 'etcdctl put', 1)).rejects.toThrow('ended with 1');
-      await site.follow('backups', '--to scratch');
-      await site.follow('backups', 'etcdctl put', 1);
-      await operator.interrupt();
+      await site.withGateway(async () => {
+        expect(await site.follow('backups', 'etcdctl watch')).not.toContain('good');
+        await expect(site.follow('backups', 'etcdctl put')).rejects.toThrow('ended with 1');
+        await site.follow('backups', '--to scratch');
+        await site.follow('backups', 'etcdctl put');
+      });
       await site.follow('backups', 'rm -r scratch');
     } else await site.follow('backups', 'export --backup');
     expect(await site.get('fruit/apple')).toBe('good');
@@ -172,9 +177,11 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
   });
 
   test.for(onlyIf(isEtcd))('the restore of a key from the history', async () => {
-    await operator.typeOn(1, 'etcdctl del fruit/apple');
-    await site.follow('backups', 'etcdctl watch', 1);
-    await site.follow('backups', 'etcdctl put', 1);
+    await site.withGateway(async () => {
+      await ask('etcdctl del fruit/apple');
+      await site.follow('backups', 'etcdctl watch');
+      await site.follow('backups', 'etcdctl put');
+    });
     expect(await site.get('fruit/apple')).toBe('good');
   });
 
@@ -190,7 +197,9 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     await site.follow('operations#The key of a client');
     await site.expectMembers(PROGRAMS, 'new');
     if (!isEtcd)
-      expect(await operator.typeOn(PROGRAMS, 'tangaroa increment sold --cluster new')).toBe('1\n');
+      expect(await operator.typeOn(PROGRAMS, 'tangaroa increment shop/sold --cluster new')).toBe(
+        '1\n',
+      );
     await site.expectHealthy();
   });
 
@@ -414,45 +423,51 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     await expectAllServed();
   });
 
-  test.for(once)('a plain cluster gets certificates below an intermediate authority', async () => {
+  test.for(once)('plain links, and the way back', async () => {
     await ask('tangaroa change set --encrypted no');
-    operator.features.delete('encryption');
     await expectAllServed();
-    const { certificate, key } = await companyAuthority(await companyAuthority());
-    site.write(WORKSTATION, 'intermediate.pem', certificate);
-    site.write(WORKSTATION, 'intermediate.key', key);
-    await site.follow('tls#Use an intermediate authority as the root');
-    const where = 'tls#Move a running cluster to TLS';
-    await site.follow(where, 'cert create');
-    await site.followForEach(where, 'chown');
+    const doctor = operator.recipe('operations', 'tangaroa doctor').replace('#', '|| true #');
+    expect(await operator.type(doctor, 2)).toMatch(/^warning +links .*--encrypted yes$/mu);
+    await ask(/`(tangaroa .*?)`/u.exec(sectionOf('tls#Encrypt all links'))![1]!);
     await expectAllServed();
-    await site.follow(where, 'ca.pem');
-    await site.followForEach(where, 'sed');
-    await expectAllServed();
-    await expectCertifiedBy('intermediate.pem');
   });
 
-  test.for(once)('the way back to plain links, and to encrypted ones', async () => {
-    const where = 'tls#Go back to plain links';
-    await site.followForEach(where, 'echo');
-    await site.follow(where, 'mkdir');
-    await site.followForEach(where, 'sed');
-    await expectAllServed();
-    await ask(/`(tangaroa .*?)`/u.exec(sectionOf('tls#Encrypt all links'))![1]!);
-    operator.features.add('encryption');
-    await expectAllServed();
-  });
+  test.for(once)(
+    'certificates below an intermediate authority, which nodes then check',
+    async () => {
+      const { certificate, key } = await companyAuthority(await companyAuthority());
+      site.write(WORKSTATION, 'intermediate.pem', certificate);
+      site.write(WORKSTATION, 'intermediate.key', key);
+      await site.follow('tls#Use an intermediate authority as the root');
+      const where = 'tls#Add certificates to an encrypted cluster';
+      await site.follow(where, 'cert create');
+      await site.followForEach(where, 'restart');
+      await expectAllServed();
+      await expectCertifiedBy('intermediate.pem');
+      for (const choice of ['no', 'yes']) {
+        await ask(`tangaroa change set --encrypted ${choice}`);
+        await site.expectHealthy();
+      }
+    },
+  );
 
   test('sealed values, and a stolen sealing key', async () => {
+    const listWithoutKey = async (): Promise<string> => {
+      await operator.type('tangaroa gateway --cluster keyless --key reader');
+      const listed = await ask('etcdctl get acme/ --prefix');
+      await operator.interrupt();
+      return listed;
+    };
     const stored = (): Promise<string> =>
       isEtcd
-        ? site.get('acme/secret')
+        ? listWithoutKey()
         : operator.typeOn(PROGRAMS, 'tangaroa get acme/secret --cluster keyless || true');
     const sealingKey = async (): Promise<string> => /sealed1:\w+/u.exec(await stored())![0];
     await operator.typeOn(PROGRAMS, 'cp -a kv keyless');
+    await ask('cp -a "$TANGAROA_CLUSTER" keyless');
     await site.put('acme/secret', 'plain');
     await site.follow('sharing', 'seal new');
-    await site.follow('sharing', '--sealed');
+    await site.follow('sharing#Hide values from the others', 'seal values acme/\n');
     const first = await sealingKey();
     // The hour has not passed, so the thief also has a key that is yet to take effect.
     await expect(site.follow('sharing', 'an hour later')).rejects.toThrow(
@@ -473,12 +488,6 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     await ask('tangaroa member add n9.json --wait 0');
     await site.follow('operations', 'change cancel');
     await site.expectHealthy();
-  });
-
-  test.for(onlyIf(isEtcd))("a prefix for a node's programs", async () => {
-    await operator.type(operator.recipe('sharing', 'client role').replaceAll('acme', 'n1'));
-    await expect.poll(() => refusal(1, 'etcdctl put other 1'), WAIT).toContain('permission denied');
-    await site.put('n1/own', '1');
   });
 
   test('a change that two administrators sign', async () => {

@@ -91,12 +91,14 @@ test('the commands make a cluster, a client, and a new node in place of a lost o
   expect(existsSync(folder.of('cluster/clients/admin.key'))).toBe(true);
 
   await shell(folder, program);
-  expect(await shell(folder, 'kubectl exec office -- tangaroa get greeting')).toBe('kia ora\n');
+  expect(await shell(folder, 'kubectl exec office -- tangaroa get office/greeting')).toBe(
+    'kia ora\n',
+  );
 
   rmSync(folder.of('pods/tangaroa-2/data/node'), { recursive: true });
   await shell(folder, local(lost));
   expect(await shell(folder, "find deleted pods/office -name '*.key'")).toBe(
-    'deleted/tmp/cluster/clients/admin.key\npods/office/cluster/clients/writer.key\n',
+    'deleted/tmp/cluster/clients/admin.key\npods/office/cluster/clients/office.key\n',
   );
   await start(2);
   const list = (): Promise<string> => shell(folder, 'tangaroa member list --cluster cluster');
