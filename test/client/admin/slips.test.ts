@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
 import { toHex } from '../../../src/base/bytes.ts';
 import type { Edit } from '../../../src/client/admin/edit.ts';
+import { findInvalidArgument } from '../../../src/client/argument-checks.ts';
 import { portableEd25519 } from '../../../src/crypto/ed25519.ts';
 import { ADMIN_KEY } from '../fake-cluster.ts';
 import { ReconfigurableFakeCluster } from '../reconfigurable-cluster.ts';
@@ -34,12 +35,24 @@ describe('the steps of a change', () => {
     ]);
   });
 
-  test('pass through a promise, and send nothing until they are read', async () => {
+  test('cannot be awaited', async () => {
     const { cluster, client, warnings } = open();
-    const steps = await Promise.resolve(client.change(REMOVE));
+    for (const steps of [client.change(REMOVE), client.submitChange('text'), client.followChange()])
+      await expect(Promise.resolve(steps)).rejects.toMatchObject({
+        code: 'invalid-argument',
+        message: expect.stringContaining('for await (const step of client.') as string,
+      });
+    await cluster.clock.advance(5_000);
+    expect([cluster.present.epoch, warnings]).toEqual([0, []]);
+  });
+
+  test('send nothing until they are read, and then pass through a promise', async () => {
+    const { cluster, client, warnings } = open();
+    const steps = client.change(REMOVE);
     await cluster.clock.advance(500);
     expect(cluster.present.epoch).toBe(0);
     expect(await cluster.until(steps.next())).toMatchObject({ value: { type: 'epoch' } });
+    expect(await Promise.resolve(steps)).toBe(steps);
     await cluster.clock.advance(5_000);
     expect(warnings).toEqual([]);
   });
@@ -55,28 +68,41 @@ describe('the steps of a change', () => {
 describe('the settings of an edit', () => {
   test.each<[string, object]>([
     ['seal', { ...LIMIT, seal: ['a/'] }],
-    ['parameters.electionTimeout', { ...LIMIT, parameters: { electionTimeout: 3_000 } }],
+    ['electionTimeout', { ...LIMIT, parameters: { electionTimeout: 3_000 } }],
+    ['parameters', { ...LIMIT, parameters: 3_000 }],
+    ['encrypted', { ...LIMIT, encrypted: 'no' }],
     ['deadAfter', { ...STANDBY, deadAfter: 600_000 }],
+    ['deadAftrMs', { ...STANDBY, deadAftrMs: 600_000 }],
     ['replaceConvicted', { ...STANDBY, replaceConvicted: false }],
-  ])('the unknown %s causes a warning', async (name, edit) => {
-    const { cluster, client, warnings } = open();
-    await cluster.until(client.prepareChange(edit as Edit));
-    expect(warnings).toEqual([
-      expect.stringMatching(`^TANGAROA_UNKNOWN_SETTING: .* field ${name},`),
-    ]);
+    ['deadAfterMs', { ...STANDBY, type: 'add-member', deadAfterMs: 600_000 }],
+    ['limits', { ...LIMIT, type: 'add-client', name: 'shop', publicKey, role: 'writer' }],
+    [
+      'by.role',
+      { ...REMOVE, type: 'replace-client', by: { name: 'b', publicKey, role: 'reader' } },
+    ],
+  ])('%s is not dropped', async (name, edit) => {
+    const { cluster, client } = open();
+    const change = async () => client.change(edit as Edit).next();
+    for (const call of [change, () => client.prepareChange(edit as Edit)])
+      expect(await cluster.failureOf(call())).toMatchObject({
+        code: 'invalid-argument',
+        message: expect.stringContaining(name) as string,
+      });
+    expect(cluster.present.epoch).toBe(0);
   });
 
-  test('a change with an unknown one warns, and takes effect', async () => {
-    const { cluster, client, warnings } = open();
-    const edit = { type: 'set', deadAfterMs: 600_000, seal: ['a/'] } as const;
-    await cluster.until(client.change(edit).next());
-    expect([cluster.present.deadAfterMs, warnings.length]).toEqual([600_000, 1]);
-  });
+  test.each([{ authority: 'ca.pem' }, { ca: null, own: { certificate: 'a.pem', key: 'a.pem' } }])(
+    'nor is a field of tls.files (%#)',
+    (files) => {
+      const problem = findInvalidArgument('startNode', [{ store: 'none', tls: { files } }]);
+      expect(problem).toMatch(/options\.tls\.files.* has an unknown field/u);
+    },
+  );
 
   test.each<object>([
     { ...LIMIT, sealed: ['a/'], parameters: { electionTimeoutMs: 2_000 }, other: undefined },
-    { ...STANDBY, deadAfterMs: 600_000, replacesConvicted: false, rack: 7 },
-  ])('a correct $type causes none', async (edit) => {
+    { ...STANDBY, deadAfterMs: 600_000, replacesConvicted: false, rack: 7, deadline: 1 },
+  ])('a correct $type is accepted', async (edit) => {
     const { cluster, client, warnings } = open();
     await cluster.until(client.prepareChange(edit as Edit));
     expect(warnings).toEqual([]);
