@@ -2,10 +2,10 @@
 /// <reference types="node" />
 import { Buffer } from 'node:buffer';
 import { connect } from 'node:http2';
-import { buffer } from 'node:stream/consumers';
 import protobuf from 'protobufjs';
 
 /** @typedef {{ key: Buffer, value: Buffer, lease: number, modRevision: number }} KeyValue */
+/** @typedef {{ type: number, kv: KeyValue, prevKv: KeyValue | null }} KeyEvent */
 /** @typedef {{ name: string, password: string }} User */
 
 const { root } = protobuf.parse(`syntax = "proto3";
@@ -17,6 +17,10 @@ const { root } = protobuf.parse(`syntax = "proto3";
   message Operation { Put put = 2; }
   message TxnRequest { repeated Operation success = 2; }
   message TxnResponse {}
+  message WatchCreate { bytes key = 1; bytes range_end = 2; int64 start_revision = 3; bool prev_kv = 6; }
+  message WatchRequest { WatchCreate create_request = 1; }
+  message Event { int32 type = 1; KeyValue kv = 2; KeyValue prev_kv = 3; }
+  message WatchResponse { bool canceled = 4; string cancel_reason = 6; repeated Event events = 11; }
   message HashKVRequest { int64 revision = 1; }
   message HashKVResponse {}
   message AuthenticateRequest { string name = 1; string password = 2; }
@@ -26,7 +30,7 @@ const { root } = protobuf.parse(`syntax = "proto3";
 const ZERO = Buffer.of(0);
 /** A page of the largest values must fit into memory. */
 const PAGE_KEYS = 256;
-const TIMEOUT_MS = 60_000;
+export const TIMEOUT_MS = 60_000;
 /** A gRPC message follows a flag for compression, and its length. */
 const PREFIX_BYTES = 5;
 /** etcd's errors for a token that has expired, or is older than a change of the users. */
@@ -41,6 +45,7 @@ export class Etcd {
   #metadata = {};
   /** @type {User | undefined} */
   #user;
+  #calls = 0;
 
   /** @param {string} url @param {(Buffer | undefined)[]} tls the authority, the certificate and its key */
   constructor(url, [ca, cert, key]) {
@@ -94,6 +99,20 @@ export class Etcd {
     }
   }
 
+  /**
+   * Watches all keys from a revision on, until `signal` aborts. Each message has the events of whole revisions.
+   * @param {number} startRevision @param {AbortSignal} signal @returns {AsyncGenerator<KeyEvent[], undefined>}
+   */
+  async *watch(startRevision, signal) {
+    const createRequest = { key: ZERO, rangeEnd: ZERO, startRevision, prevKv: true };
+    for await (const answer of this.#exchange('Watch', 'Watch', { createRequest }, signal)) {
+      if (answer.canceled)
+        throw new Error(`Watch failed at ${this.#url}: ${answer.cancelReason || 'compacted'}`);
+      yield answer.events;
+    }
+    throw new Error(`Watch failed at ${this.#url}: the server has ended it`);
+  }
+
   /** Writes in one transaction. @param {readonly KeyValue[]} records */
   async put(records) {
     await this.#call('KV', 'Txn', { success: records.map((put) => ({ put })) });
@@ -110,26 +129,35 @@ export class Etcd {
     }
   }
 
-  /** @param {string} service @param {string} method @param {object} request */
+  /** @param {string} service @param {string} method @param {object} request @returns {Promise<any>} */
   async #call(service, method, request) {
+    let last;
+    for await (const answer of this.#exchange(service, method, request)) last = answer;
+    return last;
+  }
+
+  /**
+   * Sends one request, and yields each answer. With `signal`, the call has no timeout.
+   * @param {string} service @param {string} method @param {object} request @param {AbortSignal} [signal]
+   */
+  async *#exchange(service, method, request, signal) {
     const message = root.lookupType(`${method}Request`).encode(request).finish();
     const frame = Buffer.concat([Buffer.alloc(PREFIX_BYTES), message]);
     frame.writeUInt32BE(message.length, 1);
-    const answer = await this.#post(`/etcdserverpb.${service}/${method}`, frame).catch(
-      (/** @type {Error} */ error) => {
-        const { message: reason } = error.cause instanceof Error ? error.cause : error;
-        throw new Error(`${method} failed at ${this.#url}: ${reason}`);
-      },
-    );
     const type = root.lookupType(`${method}Response`);
-    return type.toObject(type.decode(answer.subarray(PREFIX_BYTES)), {
-      longs: Number,
-      defaults: true,
-    });
+    try {
+      const chunks = this.#post(`/etcdserverpb.${service}/${method}`, frame, signal);
+      for await (const answer of messagesIn(chunks))
+        yield type.toObject(type.decode(answer), { longs: Number, defaults: true });
+    } catch (caught) {
+      const error = /** @type {Error} */ (caught);
+      const { message: reason } = error.cause instanceof Error ? error.cause : error;
+      throw new Error(`${method} failed at ${this.#url}: ${reason}`, { cause: caught });
+    }
   }
 
-  /** @param {string} path @param {Buffer} frame */
-  async #post(path, frame) {
+  /** @param {string} path @param {Buffer} frame @param {AbortSignal} [signal] @returns {AsyncGenerator<Buffer>} */
+  async *#post(path, frame, signal) {
     const headers = {
       ':method': 'POST',
       ':path': path,
@@ -138,18 +166,47 @@ export class Etcd {
     };
     // The first call connects, so that it can report the error of the connection.
     const session = (this.#session ??= connect(this.#url, this.#tls).on('error', () => undefined));
-    const stream = session.request({ ...headers, ...this.#metadata });
-    stream.setTimeout(TIMEOUT_MS, () => stream.destroy(new Error('no answer for a minute')));
+    const stream = session.request({ ...headers, ...this.#metadata }, signal && { signal });
     const result = {
       'grpc-status': '',
       'grpc-message': 'no answer; check the URL and the certificates',
     };
     for (const event of ['response', 'trailers'])
       stream.on(event, (fields) => Object.assign(result, fields));
+    // An abort ends the reading below before its error is emitted.
+    stream.on('error', () => undefined);
+    if (signal) stream.write(frame);
+    else
+      stream
+        .end(frame)
+        .setTimeout(TIMEOUT_MS, () => stream.destroy(new Error('no answer for a minute')));
     // The connection keeps the process alive only during a call.
-    session.ref();
-    const answer = await buffer(stream.end(frame)).finally(() => session.unref());
+    if (this.#calls++ === 0) session.ref();
+    try {
+      yield* stream;
+    } finally {
+      if (--this.#calls === 0) session.unref();
+    }
     if (result['grpc-status'] !== '0') throw new Error(result['grpc-message']);
-    return answer;
+  }
+}
+
+/** Splits a stream into gRPC messages. @param {AsyncIterable<Buffer>} chunks */
+async function* messagesIn(chunks) {
+  /** @type {Buffer[]} */
+  let pending = [];
+  let [bytes, needed] = [0, PREFIX_BYTES];
+  for await (const chunk of chunks) {
+    pending.push(chunk);
+    bytes += chunk.length;
+    if (bytes < needed) continue;
+    let rest = Buffer.concat(pending);
+    for (;;) {
+      needed = PREFIX_BYTES + (rest.length < PREFIX_BYTES ? 0 : rest.readUInt32BE(1));
+      if (rest.length < needed) break;
+      yield rest.subarray(PREFIX_BYTES, needed);
+      rest = rest.subarray(needed);
+    }
+    [pending, bytes] = [[rest], rest.length];
   }
 }

@@ -156,6 +156,19 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       expect(await type(moveDuring(command), 1)).toContain(message);
     });
 
+    test('fails after a write that no list shows', async () => {
+      expect(await type(moveDuring('old put zz 1; old del zz'), 1)).toContain(
+        'a program has written zz',
+      );
+    });
+
+    test('passes although a lease ends, and etcd compacts its history', async () => {
+      const lease = (await type("old lease grant 3600 | cut -d' ' -f2")).trim();
+      await type(`old put lock me --lease=${lease}`);
+      const compact = "old compact $(old get a -w fields | grep -m1 Revision | cut -d' ' -f3)";
+      await type(moveDuring(`old lease revoke ${lease}; ${compact}`));
+    });
+
     test.for([
       ['$OLD $OLD', 'the same cluster'],
       ['$NEW $NEW', 'the same cluster'],
