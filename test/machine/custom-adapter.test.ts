@@ -1,6 +1,6 @@
 /** Tests users' state machines: their exceptions, their limits, and what they see. */
 import { Readable } from 'node:stream';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { fromUtf8, utf8 } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import { Rejected, type Context, type Machine } from '../../src/machine/api.ts';
@@ -421,6 +421,49 @@ test.for<[string, (state: Context['state']) => unknown]>([
     await expect(rig.run(['set', 'use'])).rejects.toBe(error);
   },
 );
+
+/** Lets the next allocation of `length` bytes fail. */
+function failAllocation(length: number): void {
+  const construct = (real: typeof Uint8Array, args: unknown[]): object => {
+    if ((ArrayBuffer.isView(args[0]) ? args[0].byteLength : args[0]) !== length)
+      return Reflect.construct(real, args) as object;
+    vi.unstubAllGlobals();
+    throw new RangeError('Array buffer allocation failed');
+  };
+  vi.stubGlobal('Uint8Array', new Proxy(Uint8Array, { construct }));
+  onTestFinished(() => void vi.unstubAllGlobals());
+}
+
+type Use = (state: Context['state'], text: string) => unknown;
+
+test.for<[string, Use]>([
+  ['a value', (state, given) => state.put('a', given)],
+  ['the key of a put', (state, given) => state.put(given, '')],
+  ['the key of a get', (state, given) => state.get(given)],
+  ['the key of a deletion', (state, given) => state.delete(given)],
+  ['a prefix', (state, given) => void state.list(given)],
+  ['the end of a scan', (state, given) => void state.scan('a', given)],
+  ['a text as the answer', (_, given) => given],
+  ['bytes as the answer', (_, given) => Buffer.from(given)],
+  ['an awaited answer', (_, given) => Promise.resolve(given)],
+])('A2: a failed allocation for %s stops the node', async ([, use]) => {
+  const rig = await Rig.of({ use: ({ state }) => use(state, 'x'.repeat(3_333)) });
+  failAllocation(3_333);
+  await expect(rig.run(['use'])).rejects.toThrow('allocation failed');
+});
+
+test.for<[string, Use, string]>([
+  ['a value', (state, given) => state.put('a', given), 'command-failed'],
+  ['a key', (state, given) => state.get(given), 'command-failed'],
+  ['a text as the answer', (_, given) => given, 'result-too-large'],
+  ['bytes as the answer', (_, given) => Buffer.from(given), 'result-too-large'],
+  ['invalid text as the answer', (_, given) => `${given.slice(1)}\uD800`, 'command-failed'],
+])('A2: %s beyond its limit has one result, even without memory', async ([, use, code]) => {
+  const rig = await Rig.of({ use: ({ state }) => use(state, 'x'.repeat(2_000_000)) });
+  expect(await rig.run(['use'])).toEqual([code]);
+  failAllocation(2_000_000);
+  expect(await rig.run(['use'])).toEqual([code]);
+});
 
 test('A1: a name that the state machine assigns to its client is serialized', async () => {
   const rig = await Rig.of({
