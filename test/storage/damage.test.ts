@@ -164,6 +164,18 @@ describe('D1: a node finds damage when it starts, and names it', () => {
     expect(await damage(database)).toBe('none');
   });
 
+  test.each([1, 2, 5])('D6: any flipped bit in the key of entry %i is damage', async (index) => {
+    const key = entryKey(positionOf(at(index)));
+    const value = Uint8Array.from((await database.get(key))!);
+    await database.del(key);
+    for (let byte = 0; byte < key.length; byte++) {
+      const flipped = key.with(byte, key[byte]! ^ (1 << (byte % 8)));
+      await database.put(flipped, value);
+      expect(await damage(database), `byte ${byte}`).toBe(`entry ${index}`);
+      await database.del(flipped);
+    }
+  });
+
   test('an entry under the key of another', async () => {
     await database.put(
       entryKey(positionOf(at(5))),
