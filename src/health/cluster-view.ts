@@ -109,11 +109,6 @@ function whyStuck(view: ClusterView, id: NodeId): string | null {
     (linkOutageTo(report, id)?.forMs ?? 0) >= CUT_OFF_MS;
   if (!hasRecentContact(view, id) && isConfirmedByEnoughNodes(view, id, isCutOff))
     return 'is cut off from the other nodes';
-  const isLate = ({ lateClocks = [] }: StatusReport): boolean =>
-    lateClocks.some(({ node }) => node === id);
-  // N2 does not apply to plain Raft, whose followers accept entries of any time.
-  if (view.faults !== crashOnlyFaultModel && isConfirmedByEnoughNodes(view, id, isLate))
-    return 'cannot accept new entries, because its clock is behind';
   const stuckMs = ({ stuckVoters = [] }: StatusReport): number =>
     stuckVoters.find(({ node }) => node === id)?.forMs ?? 0;
   if (!isConfirmedByEnoughNodes(view, id, (report) => stuckMs(report) > 0)) return null;

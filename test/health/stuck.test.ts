@@ -18,8 +18,8 @@ test.each([
   ],
   [{ node1: LOST, node2: LOST, node3: LOST }, 'is cut off from the other nodes'],
   [{ node1: accuses(20_000) }, null],
-  [{ node1: LATE, node2: LATE }, 'cannot accept new entries, because its clock is behind'],
-  [{ node1: LATE }, null],
+  // N2: such a node uses the time of a quorum.
+  [{ node1: LATE, node2: LATE }, null],
   [{ node1: LOST }, null],
 ])('with the reports %j, node4 %s', (reports, fault) => {
   const view = viewOf({ node1: {}, node2: {}, node3: {}, node4: {}, ...reports });
@@ -29,11 +29,6 @@ test.each([
   });
   expect(remainingFaultTolerance(view).mayStop).toBe(fault === null ? 1 : 0);
   expect(diagnoseStall(view, view)).toBeNull();
-});
-
-test('in plain Raft, a voter helps a quorum whatever its clock says', () => {
-  const view = viewOf({ node1: LATE, node2: LATE, node4: LATE }, { node3: 'refused' }, 'raft');
-  expect(nodeHealth(view, 'node4' as NodeId)).toEqual({ state: 'up', fault: null });
 });
 
 test('if all disks hang, the diagnosis names each', () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
 import type { Clock } from '../../src/replica/ports.ts';
 import { systemClock } from '../../src/platform/clock.ts';
 import { until } from '../support/wait.ts';
@@ -36,4 +37,6 @@ test('N2: a wrong clock is logged once by its own node and by the others', async
     expect(lines[0]?.includes("this node's clock is wrong")).toBe(node === beta);
     expect(node.links.clocks.late).toMatchObject([{ node: 'beta' }]);
   }
+  const announcedMs = performance.now() + beta.links.announcedClocks().get('alpha' as NodeId)!;
+  expect(Math.abs(announcedMs - Date.now())).toBeLessThan(60_000);
 });

@@ -1,0 +1,57 @@
+/** N2: wrong clocks, and the time of the log. */
+import { expect, test } from 'vitest';
+import type { TangaroaClient } from '../../src/client/client.ts';
+import type { NodeId } from '../../src/consensus/model/ids.ts';
+import { TimedCluster } from './timed-cluster.ts';
+
+const HOUR_MS = 3_600_000;
+
+async function open() {
+  const cluster = new TimedCluster();
+  const [client] = (await cluster.open()) as [TangaroaClient];
+  const result = async <T>(call: Promise<T>): Promise<T> => {
+    let isDone = false;
+    void Promise.allSettled([call]).then(() => (isDone = true));
+    await cluster.run(100_000, () => isDone);
+    return call;
+  };
+  const put = (key: string, ttlMs: number) =>
+    result(client.put(key, 'x', { ttlMs, timeoutMs: 90_000 }));
+  const has = async (key: string) => (await result(client.get(key))).value !== null;
+  return { cluster, put, has, nodes: cluster.world.nodes };
+}
+
+test('N2: values expire under a leader whose clock is an hour behind', async () => {
+  const { cluster, put, has, nodes } = await open();
+  // With one voter down, terms fail until the slow node leads, and voters no longer check the age of its entries.
+  const slow = nodes[3]!;
+  slow.clock.skewMs = -HOUR_MS;
+  cluster.kill('n1' as NodeId);
+  for (let tries = 0; cluster.leader !== slow.id; tries++) {
+    expect(tries).toBeLessThan(10);
+    nodes.find(({ id }) => id === cluster.leader)?.resign();
+    await cluster.run(12_000);
+    await put('during', HOUR_MS);
+  }
+  nodes[0]!.start();
+  await cluster.run(3_000);
+  await put('session', 2_000);
+  await put('long', HOUR_MS / 2);
+  await cluster.run(3_000);
+  expect([cluster.leader, await has('session')]).toEqual([slow.id, false]);
+  slow.clock.skewMs = 0;
+  await put('later', 1_000);
+  expect(await has('long')).toBe(true);
+});
+
+test('N2: f+1 clocks that are ahead do not move the time of the log', async () => {
+  const { cluster, put, has, nodes } = await open();
+  await put('day', 24 * HOUR_MS);
+  for (const { clock } of nodes.slice(0, 2)) clock.skewMs = 365 * 24 * HOUR_MS;
+  await cluster.run(2_000);
+  await put('during', HOUR_MS);
+  for (const { clock } of nodes) clock.skewMs = 0;
+  await cluster.run(2_000);
+  await put('later', HOUR_MS);
+  expect(await has('day')).toBe(true);
+});
