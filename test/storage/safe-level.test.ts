@@ -9,11 +9,8 @@ import { Random } from '../../src/base/random.ts';
 import type { DatabaseIterator, DatabaseKeyRange } from '../../src/machine/database.ts';
 import { STATE_RECORDS_RANGE } from '../../src/machine/layout.ts';
 import { openFrozenState } from '../../src/storage/frozen-state.ts';
-import {
-  SafeLevelDb,
-  SafeLevelDbReader,
-  type RawLevelDb,
-} from '../../src/storage/leveldb/safe-level.ts';
+import { SafeLevelDb, type RawLevelDb } from '../../src/storage/leveldb/safe-level.ts';
+import { SafeLevelDbReader } from '../../src/storage/leveldb/safe-reader.ts';
 import { LevelDbSnapshotTracker } from '../../src/storage/leveldb/open-snapshots.ts';
 import type { StateDatabase } from '../../src/storage/restore-state.ts';
 import { filesOf, openLevel } from './levels.ts';
