@@ -134,6 +134,8 @@ test('a log without its write counter may be incomplete', async () => {
 async function copyWithoutSnapshot(): Promise<string> {
   const copy = copyOfNode();
   await changeMetadata(copy, { isCut: false });
+  // With this file, another state would fail the restore (A1). A copy may lack it.
+  rmSync(path.join(copy, 'executed'));
   return copy;
 }
 

@@ -1,6 +1,6 @@
 /** D9: LevelDB deletes a journal that it has failed to read, so it reads journals only in a replacement. */
 import fs from 'node:fs';
-import { link } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -8,8 +8,6 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { databaseFiles, put } from '../../scripts/lib/fixtures/records.ts';
 import { utf8 } from '../../src/base/bytes.ts';
 import { openNodeDatabase } from '../../src/storage/databases.ts';
-
-vi.mock(import('node:fs/promises'), { spy: true });
 
 const KEYS = ['in a table', 'in the journal', 'deleted'].map(utf8);
 let directory: string;
@@ -38,19 +36,19 @@ beforeEach(async () => {
 });
 afterEach(() => {
   vi.restoreAllMocks();
-  vi.mocked(link).mockReset();
+  syncBuiltinESMExports();
   fs.rmSync(directory, { recursive: true });
 });
 
-/** Does what LevelDB does if it cannot read a journal: it opens without it, and deletes it. */
-function loseJournals(): void {
+/** LevelDB opens a database as if a file that it has failed to read did not exist. */
+function overlook(ending: string): void {
   const prototype = ClassicLevel.prototype as unknown as { _open(options: object): Promise<void> };
   const real = prototype._open;
   vi.spyOn(prototype, '_open').mockImplementation(function (this: ClassicLevel, options) {
     // Another kind of opening only takes the lock.
     if ('writeBufferSize' in options)
       for (const name of fs.readdirSync(this.location))
-        if (name.endsWith('.log')) fs.rmSync(join(this.location, name));
+        if (name.endsWith(ending)) fs.rmSync(join(this.location, name));
     return real.call(this, options);
   });
 }
@@ -61,16 +59,25 @@ test.for([
 ] as const)('D9: a failed read of a journal with %s changes nothing', async ([write, expected]) => {
   await live(write);
   const before = databaseFiles(join(directory, 'log'));
-  loseJournals();
+  overlook('.log');
   await expect(open()).rejects.toThrow('The log is unchanged: start again');
   expect(databaseFiles(join(directory, 'log'))).toEqual(before);
   vi.restoreAllMocks();
   expect(await stored()).toEqual(expected);
 });
 
+test('D9: LevelDB creates no database in place of one that it has failed to find', async () => {
+  await live('puts');
+  overlook('CURRENT');
+  await expect(open()).rejects.toMatchObject({ code: 'disk-failed' });
+  vi.restoreAllMocks();
+  expect(await stored()).toEqual([true, true, true]);
+});
+
 test('D9: a log opens on a file system without hard links', async () => {
   await live('puts');
-  vi.mocked(link).mockClear().mockRejectedValue(new Error('EPERM'));
+  const link = vi.spyOn(fs.promises, 'link').mockRejectedValue(new Error('EPERM'));
+  syncBuiltinESMExports();
   expect(await stored()).toEqual([true, true, true]);
   expect(link).toHaveBeenCalled();
 });
