@@ -9,12 +9,7 @@ import { limits } from '../base/limits.ts';
 import { formatAge, describeNetworkError } from '../base/text.ts';
 import type { Configuration } from '../consensus/model/configuration.ts';
 import type { Epoch, NodeId } from '../consensus/model/ids.ts';
-import {
-  blockingSetSize,
-  crashOnlyFaultModel,
-  quorumSize,
-  type FaultModel,
-} from '../consensus/model/quorum.ts';
+import { blockingSetSize, quorumSize, type FaultModel } from '../consensus/model/quorum.ts';
 import type { LinkStatus, StatusReport } from '../wire/report.ts';
 
 /** The nodes of a cluster, and how many may be faulty. */

@@ -1,6 +1,7 @@
 /** `node.read` shows the writes that the clients of its program have had acknowledged. */
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { fromUtf8 } from '../../src/base/bytes.ts';
 import type { ClusterId } from '../../src/consensus/model/ids.ts';
 import { startTestCluster, type Machine } from '../../src/library/index.ts';
 import { recordAnsweredIndex } from '../../src/network/answered-indexes.ts';
@@ -63,9 +64,9 @@ test('each node shows a write as soon as it is acknowledged, also while it stops
   const client = cluster.client();
   for (const node of cluster.nodes) {
     await client.propose(node.id);
-    expect((await node.read('')).text()).toBe(node.id);
+    expect(fromUtf8((await node.read('')).result)).toBe(node.id);
   }
   await client.propose('last');
   const [answer] = await Promise.all([cluster.nodes[3]!.read(''), cluster.nodes[3]!.stop()]);
-  expect(['node4', 'last']).toContain(answer.text());
+  expect(['node4', 'last']).toContain(fromUtf8(answer.result));
 });

@@ -167,7 +167,7 @@ describe('D9: an intact state', () => {
   test('has its checksums counted and deleted with its records (K9)', async () => {
     const [database, level] = await filled();
     const { gte, lt } = STATE_RECORDS_RANGE;
-    const sized = vi.spyOn(level, 'approximateSize').mockResolvedValue(7 as never);
+    const sized = vi.spyOn(level, 'approximateSize').mockResolvedValue(7);
     expect(await database.approximateSize(gte, lt)).toBe(14);
     sized.mockRestore();
     await database.clear(STATE_RECORDS_RANGE);
@@ -196,10 +196,10 @@ describe('D9: after a release without checksums has written the state', () => {
     const level = await outdated();
     const real = level.batch.bind(level);
     let left = writes;
-    const batch = vi.spyOn(level, 'batch').mockImplementation((() => {
+    const batch = vi.spyOn(level, 'batch').mockImplementation(() => {
       if (left-- === 0) throw new Error('crash');
       return real();
-    }) as never);
+    });
     await expect(reopen(level)).rejects.toThrow('crash');
     batch.mockRestore();
     expect(await scan(await reopen(level))).toEqual(EXPECTED);
