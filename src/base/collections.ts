@@ -30,7 +30,7 @@ export function toMapKey(value: bigint | number | string): string {
 }
 
 /** Binary search: how many items satisfy `isBefore`. These must precede all others in the list. */
-export function partitionPoint<T>(list: readonly T[], isBefore: (item: T) => boolean): number {
+export function partitionPoint<T>(list: ArrayLike<T>, isBefore: (item: T) => boolean): number {
   let low = 0;
   for (let high = list.length; low < high;) {
     const middle = (low + high) >>> 1;

@@ -1,5 +1,6 @@
 /** Converts the arguments of a call, whose types were checked before, to a command. */
 import { compareBytes, prefixRange, utf8 } from '../base/bytes.ts';
+import type { KeyInterval } from '../base/role.ts';
 import type * as Machine from '../key-value/command.ts';
 import { COMMAND_BYTES_MAX, commandProblem } from '../key-value/command-problem.ts';
 import type { KeyValueFormatVersion, Revision, Value } from '../key-value/value.ts';
@@ -81,6 +82,13 @@ export function toScanCommand(
     end: end === null ? range.end : toBytes(end),
     limit,
   };
+}
+
+/** @throws TangaroaError for a range that no scan would accept */
+export function toCheckedRange(range: Api.ScanRange): KeyInterval {
+  const scan = toScanCommand(range, 1);
+  checkCommand(scan);
+  return { start: scan.start, end: scan.end };
 }
 
 /** @throws TangaroaError `value-too-large` */

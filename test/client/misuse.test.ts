@@ -134,10 +134,11 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
   'client.transaction': [{ if: conditions, then: operations, else: operations }, options],
   'client.scan': [
     { start: 'a', end: 'b' },
-    { ...read, limit: 5, pageSize: 5 },
+    { ...read, limit: 5, pageSize: 5, snapshot: true },
   ],
   'client.scanPage': [{ prefix: 'a' }, { ...read, limit: 5 }],
   'client.watch': [{ prefix: 'a' }, { signal: options.signal, timeoutMs: options.timeoutMs }],
+  'client.changes': [{ prefix: 'a' }, { signal: options.signal, timeoutMs: options.timeoutMs }],
   'client.lock': [key, { ...options, ttlMs: 5_000, value: 'v' }],
   'client.tryLock': [key, { ...options, ttlMs: 5_000, value: 'v' }],
   'client.propose': ['command', options],

@@ -73,6 +73,10 @@ class TwoServices implements RawMachine {
   readonly expiryOf: RecordExpiryLookup = (key, record) =>
     isOfEtcd(key) ? null : (this.#keyValue.expiryOf?.(key, record) ?? null);
 
+  writtenAt(key: Uint8Array, record: Uint8Array): number {
+    return isOfEtcd(key) ? 0 : (this.#keyValue.writtenAt?.(key, record) ?? 0);
+  }
+
   query(...asked: Parameters<RawMachine['query']>): ReturnType<RawMachine['query']> {
     return (isCustomMachineCommand(asked[0]) ? this.#other : this.#keyValue).query(...asked);
   }

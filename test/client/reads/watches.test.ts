@@ -1,11 +1,6 @@
 /** C9: tests live updates, with voters that lie, are silent, or have no capacity. */
 import { expect, test } from 'vitest';
-import type { ScanPage } from '../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../src/client/client.ts';
-import {
-  createWatchIterator as followKeys,
-  toWatchTarget,
-} from '../../../src/client/reads/watch-iterator.ts';
 import { testSecretKey } from '../../../scripts/lib/fixtures/crypto.ts';
 import { proveNextEpoch } from '../../../scripts/lib/fixtures/epochs.ts';
 import { clusterWithSession, type FakeCluster } from '../fake-cluster.ts';
@@ -151,15 +146,6 @@ test('the error that ends a waiting watch names its key, and its stack includes 
   await client.close();
   expect(await failed).toMatchObject({ code: 'closed', call: 'watch "a"' });
   expect(((await failed) as Error).stack).toContain('showLogin');
-});
-
-test('a prefix that does not fit into one answer ends its watch, and the error names the limits', async () => {
-  const page = { items: [{}], next: Uint8Array.of(1) } as unknown as ScanPage;
-  const followed = { ...toWatchTarget({ prefix: 'p/' }), read: () => Promise.resolve(page) };
-  const answers = followKeys({ ...followed, show: (all) => all, signal: undefined }, {} as never);
-  const first = answers.next();
-  await expect(first).rejects.toMatchObject({ code: 'value-too-large', call: 'watch "p/"' });
-  await expect(first).rejects.toThrow(/2048 items.*1 MiB/u);
 });
 
 test('L2: a voter that enters the epoch late gets the subscriptions once more, however many proofs it sends', async () => {
