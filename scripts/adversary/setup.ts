@@ -20,6 +20,7 @@ export interface AdversaryPlan {
   readonly snapshots: FeatureAttacks | null;
   readonly etcd: FeatureAttacks | null;
   readonly watches: readonly AttackPlan[] | null;
+  readonly feeds?: FeatureAttacks | undefined;
 }
 
 export interface AdversarySetup extends AttackEnvironment {

@@ -38,6 +38,13 @@ const REPEATS_EXECUTED = mutant(
   ],
 );
 
+const ONE_JOURNAL_TRUSTED = mutant(
+  'one-journal-trusted',
+  'C18',
+  'a client accepts changes only if f+1 voters report the same ones',
+  ['findAgreeingAnswers(cut, faults, isSameAnswer)', 'findAgreeingAnswers(cut, 0 * faults, isSameAnswer)'],
+);
+
 const LOST = /an acknowledged write is (?:missing|not in its log entry)/u;
 const FORKED = /a committed entry differs|different states at the same index|the logs forked/u;
 const FORGED = /the log has a request that no client sent/u;
@@ -198,6 +205,21 @@ const CLIENTS: readonly AttackPair[] = [
     mutant: mutantNamed('one-reply-believed'),
     harm: LOST,
     guarantees: ['never lost', 'never accepts a false answer'],
+  },
+  ...['omit-changes', 'forge-changes', 'reorder-changes'].map((attack) => ({
+    attack,
+    mutant: ONE_JOURNAL_TRUSTED,
+    harm: FALSE_ANSWER,
+    guarantees: ['A feed yields every change'],
+  })),
+  {
+    attack: 'false-history-loss',
+    mutant: mutant('one-loss-trusted', 'C18', 'f+1 equal answers win over a report of lost history', [
+      'if (agreed !== null) return agreed;',
+      "if (results.some(({ bytes }) => readErrorCode(bytes) === 'history-lost')) return historyLostError(); if (agreed !== null) return agreed;",
+    ]),
+    harm: /false answers \(a (?:feed|scan): the error history-lost/u,
+    guarantees: ['A feed yields every change'],
   },
   {
     attack: 'swapped-answers',

@@ -30,6 +30,14 @@ function victimOf({ genesis }: { readonly genesis: Pick<Genesis, 'configuration'
   return record.id;
 }
 
+function feedAttack(
+  name: string,
+  tries: string,
+  holds = 'a client accepts changes only if f+1 voters report the same ones, up to an index that covers every committed write (C18)',
+): MemberAttack {
+  return { name, tries, holds, by: 'leader', tangaroa: [name], raft: [name] };
+}
+
 export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
   {
     name: 'equivocate',
@@ -119,6 +127,14 @@ export const FAULTY_LEADER_ATTACKS: readonly MemberAttack[] = [
     tangaroa: ['false-acknowledgement'],
     raft: [abusiveLeaders.raftFalseAcknowledgementAttack],
   },
+  feedAttack('omit-changes', 'the leader hides changes from feeds, watches and scans'),
+  feedAttack('forge-changes', 'the leader shows feeds, watches and scans values that nobody wrote'),
+  feedAttack('reorder-changes', 'the leader shows feeds and watches the changes in reverse order'),
+  feedAttack(
+    'false-history-loss',
+    'the leader claims that it has lost its recent changes, so that feeds and scans fail',
+    'f+1 equal answers with data win over any report of lost history (C18)',
+  ),
   {
     name: 'future-timestamps',
     tries: 'the leader dates its entries an hour ahead',

@@ -1,6 +1,7 @@
 /**
  * Limits that the cluster must keep under attack by at most f members. `docs/fault-model.md` has the rules behind them.
  */
+import { limits } from '../../../src/base/limits.ts';
 import { faultsTolerated } from '../../../src/consensus/model/quorum.ts';
 import type { AttackerScope, LabAttack } from '../attack.ts';
 
@@ -25,7 +26,7 @@ export const ATTACK_TOLERANCES = {
   /** It loses its term within this time if it delays every write. */
   delaysForMs: 3_000,
   /** The memory limit of each honest node. */
-  peakBytesMax: 512 * 2 ** 20,
+  peakBytesMax: limits.nodeMemoryBytesMax,
 } as const;
 
 /** A faulty leader may slow the cluster down until it is deposed. A follower, an outsider or a damaged disk may not. */

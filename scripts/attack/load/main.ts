@@ -21,6 +21,7 @@ import type { TimeLimits } from '../lab/targets.ts';
 import { auditRecords, type DataAuditOptions, type DataAuditResult } from './audit.ts';
 import { LoadClient } from './client.ts';
 import { readCommittedEntries, type CommittedRange } from './committed-log.ts';
+import { LoadFeed } from './feed.ts';
 import {
   throughputCurve,
   computePhaseStatistics,
@@ -99,6 +100,7 @@ let victims: readonly LoadClient[] = [];
 let newcomers: NewClientProbe | null = null;
 let watcher: LoadWatcher | null = null;
 let sharedKeys: SharedKeyLoad | null = null;
+let feed: LoadFeed | null = null;
 let running: Promise<unknown> = Promise.resolve();
 /** When each phase began. */
 const marks: number[] = [];
@@ -120,7 +122,9 @@ async function connect(request: Extract<LoadWorkerRequest, { type: 'connect' }>)
   victims = made.filter(({ isVictim }) => isVictim).map(({ client }) => client);
   if (sharesKeys) {
     const rivals = await Promise.all(SHARED_KEY_WRITERS.map(openClient));
-    sharedKeys = new SharedKeyLoad(rivals, await openClient(SHARED_KEY_READER), history);
+    const reader = await openClient(SHARED_KEY_READER);
+    sharedKeys = new SharedKeyLoad(rivals, reader, history);
+    feed = new LoadFeed((rivals[0] as NamedClient).client, reader.client, history);
   }
   newcomers = new NewClientProbe(cluster.genesis, await clientKeyOf(cluster, RECONNECTING_CLIENT));
   await Promise.all([...clients, ...victims].map((client) => client.first()));
@@ -137,6 +141,7 @@ async function drain(everybody: readonly LoadClient[]): Promise<number> {
   newcomers?.end();
   watcher?.end();
   sharedKeys?.end();
+  feed?.end();
   stalls.end();
   await Promise.race([running, sleep(Math.max(0, endMs - overMs), undefined, { ref: false })]);
   // The history learns of the operations that this ends.
@@ -165,7 +170,7 @@ async function end(limits: TimeLimits): Promise<LoadReport> {
     answers: { ...history.result, ...(sharedKeys && { shared: sharedKeys.checked }) },
     service: measureService(
       everybody,
-      [...(watcher?.waits ?? []), ...(sharedKeys?.waits ?? [])],
+      [watcher, sharedKeys, feed].flatMap((load) => load?.waits ?? []),
       { before, during, after },
       stalls.samples,
       limits,
@@ -207,6 +212,7 @@ serveParent(async (request: LoadWorkerRequest): Promise<unknown> => {
         newcomers?.run(),
         watcher?.run(),
         sharedKeys?.run(),
+        feed?.run(),
         stalls.run(path.join(cluster.cwd, 'disk-probe')),
       ]);
       return null;

@@ -8,7 +8,7 @@ import type { TangaroaClient } from '../../../src/client/client.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import type { KeyValueCommand } from '../../../src/key-value/command.ts';
 import { KeyValueModel } from '../../sim/simulator/checkers/model.ts';
-import { sendLoadCommand } from './client.ts';
+import { sendAndCheck } from './client.ts';
 import type { TimeInterval } from './figures.ts';
 import type { ClientHistory, LoadAnswer } from './history.ts';
 import { datedOperations, loadRecordKey } from './workload.ts';
@@ -47,15 +47,8 @@ export class LoadWatcher {
     const key = utf8(name);
     const model = new KeyValueModel();
     const get = { type: 'get', key } as const;
-    const send = async (command: KeyValueCommand): Promise<LoadAnswer> => {
-      const pending = this.#history.begin(model, command);
-      const answer = await sendLoadCommand(this.#client, command).catch((error: unknown) => {
-        if (error instanceof TangaroaError) pending.failed(error);
-        throw error;
-      });
-      pending.answered(answer);
-      return answer;
-    };
+    const send = (command: KeyValueCommand): Promise<LoadAnswer> =>
+      sendAndCheck(this.#client, command, model, this.#history);
     const expiresAtMs = Date.now() + TTL_MS;
     await send({ type: 'put', key, value: utf8('expires'), expiresAtMs });
     const watch = this.#client.watch(key, { signal: this.#over.signal });

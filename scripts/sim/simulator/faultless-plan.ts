@@ -40,6 +40,6 @@ export function withoutFaults(drawn: SimPlan): SimPlan {
     network: NO_NETWORK_FAULTS,
     thinkMsMax: 200,
   };
-  const none = { programs: 0, faultyClients: 0, etcd: null };
+  const none = { programs: 0, faultyClients: 0, etcd: null, feeds: undefined };
   return { ...drawn, ...quick, ...none, clients: 1, changes: null, snapshots: null };
 }

@@ -120,6 +120,7 @@ export const FEATURES_AFTER_RECORDED_SEEDS: readonly string[] = [
   'stolen-nonces',
   'clock-stops',
   'bursts',
+  'feeds',
 ];
 
 export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
@@ -220,6 +221,12 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
     what: 'library clients watch keys, while traitors send false notifications or withhold true ones (C9)',
     isOn: ({ watches, programs }) => watches !== null && programs > 0,
     off: (plan) => ({ ...plan, watches: null }),
+  },
+  feeds: {
+    protocol: null,
+    what: 'library clients follow, watch and scan a prefix, while journals overflow and traitors falsify changes (C16 to C19)',
+    isOn: ({ feeds, programs }) => feeds !== undefined && programs > 0,
+    off: (plan) => ({ ...plan, feeds: undefined }),
   },
   expiry: flag('expiry', 'clients put values that expire (X1)'),
   'rogue-clients': amount('faultyClients', 'a client breaks the rules', 'tangaroa'),

@@ -38,6 +38,7 @@ export const MODE_OPTIONS = [
   'snapshots',
   'etcd',
   'watches',
+  'feeds',
   'without',
   'shrink',
 ] as const;

@@ -1,6 +1,7 @@
 /** The plan of a run: its nodes, clients, faults and traitors. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { KeyValueFormatVersion } from '../../../src/key-value/value.ts';
+import type { JournalSizes } from '../../../src/machine/journal/change-journal.ts';
 import type { AttackPlan } from '../../adversary/attack.ts';
 import type { TraitorPlan } from '../../adversary/random-plans.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
@@ -81,6 +82,8 @@ export interface SimPlan {
   readonly expiry: boolean;
   /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
   readonly watches: readonly AttackPlan[] | null;
+  /** C18, C19: set if programs follow, watch and scan a prefix. Every traitor runs these attacks. */
+  readonly feeds?: { readonly attacks: readonly AttackPlan[]; readonly sizes: JournalSizes } | undefined;
   /** Set in a calm seed, which has no fault phase: the parameters of its genesis, and the size of its largest values. */
   readonly calm?: { readonly parameters: ProtocolParameters; readonly valueBytesMax: number };
   /** Set in a load seed, which has no fault phase either. */
@@ -215,6 +218,8 @@ export interface SimPlanOverrides {
   readonly etcd: boolean;
   /** Whether every seed watches keys whose values expire. Otherwise only some do. */
   readonly watches: boolean;
+  /** Whether every seed has feeds and scans. Otherwise only some do. */
+  readonly feeds: boolean;
   readonly mode: SimMode;
   /** The names of features and attacks to remove from the generated plan. */
   readonly without: readonly string[];
@@ -231,6 +236,7 @@ export const NO_PLAN_OVERRIDES: SimPlanOverrides = {
   snapshots: false,
   etcd: false,
   watches: false,
+  feeds: false,
   mode: { name: 'storm' },
   without: [],
 };

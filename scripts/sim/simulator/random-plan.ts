@@ -3,6 +3,7 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
 import { ENTRY_CACHE_LIMITS } from '../../../src/consensus/raft/log.ts';
 import type { AttackPlan } from '../../adversary/attack.ts';
+import { FEED_LIES } from '../../adversary/attacks/false-changes.ts';
 import {
   randomTraitorPlans,
   randomAttackTrigger,
@@ -12,6 +13,7 @@ import {
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import { randomEtcdPlan } from './etcd-plan.ts';
 import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
+import { randomJournalSizes } from './journal-sizes.ts';
 import { SIM_MODES } from './modes.ts';
 import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
@@ -50,7 +52,7 @@ function leaveOut(plan: SimPlan, name: string): SimPlan {
   const isOther = (attack: { readonly name: string }): boolean => attack.name !== name;
   const disarmed = (traitors: readonly TraitorPlan[]): readonly TraitorPlan[] =>
     traitors.map((traitor) => ({ ...traitor, attacks: traitor.attacks.filter(isOther) }));
-  const { traitors, changes, snapshots, etcd, watches } = plan;
+  const { traitors, changes, snapshots, etcd, watches, feeds } = plan;
   return {
     ...plan,
     traitors: disarmed(traitors),
@@ -62,6 +64,7 @@ function leaveOut(plan: SimPlan, name: string): SimPlan {
     snapshots: snapshots && { ...snapshots, attacks: snapshots.attacks.filter(isOther) },
     etcd: etcd && { ...etcd, attacks: etcd.attacks.filter(isOther) },
     watches: watches && watches.filter(isOther),
+    feeds: feeds && { ...feeds, attacks: feeds.attacks.filter(isOther) },
   };
 }
 
@@ -72,6 +75,7 @@ function leaveOut(plan: SimPlan, name: string): SimPlan {
 const OFTEN = 2;
 
 const RARELY = 4;
+const FEEDS_ONE_IN = 8;
 
 /** The smallest cluster that tolerates three traitors. Its runs are slow, so few seeds draw it. */
 const LARGE_CLUSTER = { nodes: 10, oneIn: 24 } as const;
@@ -80,8 +84,9 @@ function drawWatchAttacks(
   random: Random,
   { attacks }: Pick<SimPlanOverrides, 'attacks'>,
   { onAnswers, onWatches }: AttackCatalogue,
+  more: readonly { readonly name: string }[] = [],
 ): readonly AttackPlan[] {
-  const drawn = [...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
+  const drawn = [...more, ...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
   return drawn.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) }));
 }
 
@@ -110,13 +115,14 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
   const isSlow = hasBackoff && maybe('slow-for-good', RARELY);
   const healedDelayMsMax =
     fixed.healedDelayMs ?? (isSlow ? SLOW_NETWORK_DELAY_MS : HEALED_NETWORK_DELAY_MS);
-  // The library trusts any node of plain Raft, so it runs only beside honest ones, or to show what a script does to it.
-  const runsLibrary = !isRaft || count === 0 || hasScript;
+  const mustFollow = fixed.feeds || FEED_LIES.some(({ name }) => fixed.attacks?.includes(name));
+  // The library trusts any node of plain Raft, so it runs only beside honest ones, or to show what a lie does to it.
+  const runsLibrary = !isRaft || count === 0 || hasScript || mustFollow;
   const bursts = runsLibrary && !fixed.without.includes('bursts');
   const clients = of('clients').between(1, 3);
   // A script gets few seeds, and may lie only about values that expire.
   const mustWatch = fixed.watches || (hasScript && maybe('watches beside a script'));
-  const hasPrograms = runsLibrary && (maybe('programs') || mustWatch);
+  const hasPrograms = runsLibrary && (maybe('programs') || mustWatch || mustFollow);
   const programs = hasPrograms ? of('how many programs').between(1, 2) : 0;
   return {
     protocol: fixed.protocol,
@@ -192,5 +198,11 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
       (!isRaft || hasScript) && (hasPrograms || !bursts) && (maybe('watches') || mustWatch)
         ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
+    ...((mustFollow || (fixed.mode.name === 'storm' && !hasScript && maybe('feeds', FEEDS_ONE_IN))) && {
+      feeds: {
+        attacks: isRaft ? [] : drawWatchAttacks(of('false changes'), fixed, catalogue, FEED_LIES),
+        sizes: randomJournalSizes(of('journal')),
+      },
+    }),
   };
 }

@@ -110,6 +110,7 @@ function formatOptions({
   snapshots,
   etcd,
   watches,
+  feeds,
   mode,
   without,
 }: SimPlanOverrides): string {
@@ -124,6 +125,7 @@ function formatOptions({
     snapshots ? ' --snapshots' : '',
     etcd ? ' --etcd' : '',
     watches ? ' --watches' : '',
+    feeds ? ' --feeds' : '',
     formatMode(mode),
     without.length === 0 ? '' : ` --without ${without.join(',')}`,
   ];

@@ -2,6 +2,7 @@
 import type { ClientId } from '../../../../src/consensus/model/ids.ts';
 import type { RaftAttackDescriptor, RaftTraitor } from '../traitor.ts';
 import * as abusiveLeaders from './abusive-leaders.ts';
+import { RAFT_FALSE_CHANGE_ATTACKS } from './false-changes.ts';
 import * as falseLeaders from './false-leaders.ts';
 import { impersonateRaftLeader, replayRaftMessages } from './impersonation.ts';
 
@@ -83,4 +84,5 @@ export const RAFT_ATTACK_VARIANTS: readonly RaftAttackDescriptor[] = [
     tries: "sends entries in another leader's term",
     make: impersonateRaftLeader,
   },
+  ...RAFT_FALSE_CHANGE_ATTACKS,
 ];

@@ -53,6 +53,8 @@ export const CHECKER_DESCRIPTIONS = {
     'a write of the client library that ends with the outcome `not-applied` is never applied, nor is an abandoned one after a read',
   sessions: 'a reply belongs to the request that was executed under its sequence numbers',
   'local reads': 'local reads of one node are monotonic while its process runs',
+  feeds:
+    'a feed has every change of the committed log in order, a watch or scan shows one of its states, and only honest nodes can report lost history (C18, C19)',
   receipts: 'every receipt that a client gets proves its request to a third party (R3)',
   answers:
     'a client that accepts f+1 equal replies gets an answer to its request, and no call of the client library fails',

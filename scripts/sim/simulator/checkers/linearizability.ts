@@ -13,6 +13,7 @@ import { isCustomMachineCommand } from '../combined-machine.ts';
 import { encodeError } from '../../../../src/machine/error-result.ts';
 import type { EntryToExecute, RequestOutcome } from '../../../../src/machine/machine.ts';
 import { InvariantViolation, type InvariantChecker } from './checker.ts';
+import { FeedChecker } from './feeds.ts';
 import { KeyValueModel } from './model.ts';
 import { ReadValueChecker } from './read-values.ts';
 
@@ -33,6 +34,7 @@ export class LinearizabilityChecker implements InvariantChecker {
   readonly name = 'linearizable';
   readonly #model = new KeyValueModel();
   readonly shown: ReadValueChecker = new ReadValueChecker();
+  readonly feeds: FeedChecker = new FeedChecker();
   /** The executed requests by their digests, in the order of the log. */
   readonly #executed = new Map<string, RequestResult>();
   readonly #asked = new Map<string, SignedRequest>();
@@ -118,10 +120,11 @@ export class LinearizabilityChecker implements InvariantChecker {
       if (at === index) this.#executed.set(digest, made);
     }
     this.shown.executed(index, timestamp, this.#model);
+    this.feeds.executed(index, timestamp, this.#model.written);
   }
 
   get tallies(): Readonly<Record<string, number>> {
-    return this.shown.tallies;
+    return { ...this.shown.tallies, ...this.feeds.tallies };
   }
 
   /**
@@ -144,6 +147,7 @@ export class LinearizabilityChecker implements InvariantChecker {
 
   finished(): void {
     this.shown.finished();
+    this.feeds.finished();
     let latest: SignedRequest | undefined;
     for (const digest of this.#executed.keys()) {
       const asked = this.#asked.get(digest);

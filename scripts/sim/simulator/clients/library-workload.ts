@@ -1,6 +1,6 @@
 /**
  * A program that uses the client library: it increments counters that all programs share, and reads them from a quorum
- * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9), make bursts of calls, and race for a key.
+ * (C5). Some of its calls ask for a receipt (R2). It may also watch keys (C9), follow a prefix (C18), make bursts of calls, and race for a key.
  */
 import { utf8 } from '../../../../src/base/bytes.ts';
 import type { ReceiptOptions } from '../../../../src/client/api.ts';
@@ -14,6 +14,7 @@ import { fakeEd25519 as ed25519 } from '../../../lib/protocol/fake-ed25519.ts';
 import { BurstWorkload, PATIENT_MS } from './burst-workload.ts';
 import type { HonestSimClient } from './client.ts';
 import type { SimClientEnvironment } from './environment.ts';
+import { FeedWorkload } from './feed-workload.ts';
 import { isStranded, openClientInSimulator } from './library.ts';
 import type { RaceWorkload } from './race-workload.ts';
 import { WatchWorkload } from './watch-workload.ts';
@@ -44,6 +45,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
   readonly #race: RaceWorkload | null;
   /** Null if the program watches nothing. */
   readonly #watchWorkload: WatchWorkload | null;
+  readonly #feedWorkload: FeedWorkload | null;
   readonly #tally: (event: string) => void;
   #bursts: BurstWorkload | null = null;
   #library: TangaroaClient | null = null;
@@ -63,11 +65,13 @@ export class LibraryWorkloadClient implements HonestSimClient {
     this.#counters = counters;
     this.#race = race;
     this.#watchWorkload = world.plan.watches === null ? null : new WatchWorkload(id, world);
+    this.#feedWorkload = world.plan.feeds === undefined ? null : new FeedWorkload(world);
   }
 
   get idle(): boolean {
     if (this.#library !== null && isStranded(this.#library, this.#world)) return true;
-    return this.#inFlight === 0 && this.#watchWorkload?.isUpToDate !== false;
+    const workloads = [this.#watchWorkload, this.#feedWorkload];
+    return this.#inFlight === 0 && workloads.every((each) => each?.isUpToDate !== false);
   }
 
   pause(): void {
@@ -86,6 +90,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
       onOrderedRead: (reason) => tally(`reads in the log: ${reason}`),
     });
     this.#watchWorkload?.watchAll(library);
+    this.#feedWorkload?.followAll(library);
     const useCounter = (options: ReceiptOptions): Promise<void> =>
       this.#useCounter(library, options);
     if (world.plan.bursts)
@@ -99,7 +104,7 @@ export class LibraryWorkloadClient implements HonestSimClient {
 
   #scheduleNext(library: TangaroaClient): void {
     const { scheduler, random, plan } = this.#world;
-    const thinkMsMax = this.#watchWorkload === null ? plan.thinkMsMax : WATCHING_MS;
+    const thinkMsMax = (this.#watchWorkload ?? this.#feedWorkload) === null ? plan.thinkMsMax : WATCHING_MS;
     scheduler.after(random.below(2 * thinkMsMax), () => {
       if (this.#isPaused) return;
       this.#inFlight++;
@@ -121,6 +126,11 @@ export class LibraryWorkloadClient implements HonestSimClient {
     const { random, plan } = this.#world;
     if (this.#race !== null && random.chance(1, 4)) {
       await this.#race.call(this.id, library);
+      this.answered++;
+      return;
+    }
+    if (this.#feedWorkload !== null && random.chance(2, 3)) {
+      await this.#feedWorkload.call(library, PATIENT_MS);
       this.answered++;
       return;
     }
