@@ -42,7 +42,10 @@ const ONE_JOURNAL_TRUSTED = mutant(
   'one-journal-trusted',
   'C18',
   'a client accepts changes only if f+1 voters report the same ones',
-  ['findAgreeingAnswers(cut, faults, isSameAnswer)', 'findAgreeingAnswers(cut, 0 * faults, isSameAnswer)'],
+  [
+    'findAgreeingAnswers(cut, faults, isSameAnswer)',
+    'findAgreeingAnswers(cut, 0 * faults, isSameAnswer)',
+  ],
 );
 
 const LOST = /an acknowledged write is (?:missing|not in its log entry)/u;
@@ -214,10 +217,15 @@ const CLIENTS: readonly AttackPair[] = [
   })),
   {
     attack: 'false-history-loss',
-    mutant: mutant('one-loss-trusted', 'C18', 'f+1 equal answers win over a report of lost history', [
-      'if (agreed !== null) return agreed;',
-      "if (results.some(({ bytes }) => readErrorCode(bytes) === 'history-lost')) return historyLostError(); if (agreed !== null) return agreed;",
-    ]),
+    mutant: mutant(
+      'one-loss-trusted',
+      'C18',
+      'f+1 equal answers win over a report of lost history',
+      [
+        'if (agreed !== null) return agreed;',
+        "if (results.some(({ bytes }) => readErrorCode(bytes) === 'history-lost')) return historyLostError(); if (agreed !== null) return agreed;",
+      ],
+    ),
     harm: /false answers \(a (?:feed|scan): the error history-lost/u,
     guarantees: ['A feed yields every change'],
   },

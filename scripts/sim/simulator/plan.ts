@@ -83,7 +83,8 @@ export interface SimPlan {
   /** C9: the attacks that every traitor runs against watches; null if no client watches keys. */
   readonly watches: readonly AttackPlan[] | null;
   /** C18, C19: set if programs follow, watch and scan a prefix. Every traitor runs these attacks. */
-  readonly feeds?: { readonly attacks: readonly AttackPlan[]; readonly sizes: JournalSizes } | undefined;
+  readonly feeds?:
+    { readonly attacks: readonly AttackPlan[]; readonly sizes: JournalSizes } | undefined;
   /** Set in a calm seed, which has no fault phase: the parameters of its genesis, and the size of its largest values. */
   readonly calm?: { readonly parameters: ProtocolParameters; readonly valueBytesMax: number };
   /** Set in a load seed, which has no fault phase either. */

@@ -86,7 +86,9 @@ function drawWatchAttacks(
   { onAnswers, onWatches }: AttackCatalogue,
   more: readonly { readonly name: string }[] = [],
 ): readonly AttackPlan[] {
-  const drawn = [...more, ...onAnswers, ...onWatches].filter(() => attacks === null && random.chance(1, 3));
+  const drawn = [...more, ...onAnswers, ...onWatches].filter(
+    () => attacks === null && random.chance(1, 3),
+  );
   return drawn.map(({ name }) => ({ name, trigger: randomAttackTrigger(random) }));
 }
 
@@ -198,7 +200,8 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
       (!isRaft || hasScript) && (hasPrograms || !bursts) && (maybe('watches') || mustWatch)
         ? drawWatchAttacks(of('wake-ups'), fixed, catalogue)
         : null,
-    ...((mustFollow || (fixed.mode.name === 'storm' && !hasScript && maybe('feeds', FEEDS_ONE_IN))) && {
+    ...((mustFollow ||
+      (fixed.mode.name === 'storm' && !hasScript && maybe('feeds', FEEDS_ONE_IN))) && {
       feeds: {
         attacks: isRaft ? [] : drawWatchAttacks(of('false changes'), fixed, catalogue, FEED_LIES),
         sizes: randomJournalSizes(of('journal')),

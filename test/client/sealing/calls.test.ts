@@ -4,8 +4,10 @@ import { utf8 } from '../../../src/base/bytes.ts';
 import { Random } from '../../../src/base/random.ts';
 import { formatSealed, isSealed } from '../../../src/base/sealed-value.ts';
 import type {
+  ChangeBatch,
   Provenance,
   ReadableGet,
+  ReadableItem,
   ReadablePage,
   Transaction,
 } from '../../../src/client/api.ts';
@@ -311,4 +313,27 @@ test('a program may reuse the array of a value as soon as its call returns', asy
   await clock.until(Promise.all(calls));
   for (const key of ['a2', 'b1', 'b2', 'b3'])
     expect((await clock.until(client.get(key))).text()).toBe('x');
+});
+
+test('C19: feeds and scans unseal values, and a new sealing key repeats only the values that it opens', async () => {
+  const other = sealingKeys('b', 'two');
+  const both = { sealer: sealerOf(acme, other) };
+  const { cluster, client, clock } = await clusterWithSession(new FakeCluster(), both);
+  const feed = client.changes();
+  await clock.until(feed.next());
+  await clock.until(client.put('b', '2'));
+  const textsOf = async (batches: AsyncIterator<Pick<ChangeBatch, 'changes'>>) =>
+    ((await clock.until(batches.next())).value as ChangeBatch).changes.map((change) =>
+      (change as ReadableItem).text(),
+    );
+  expect(await textsOf(feed)).toEqual(['2']);
+  let files = [acme];
+  const updates = cluster.client({ sealer: changingSealer(() => files) }).ranges.updates('', {});
+  await clock.until(updates.next());
+  files = [acme, other];
+  expect(await textsOf(updates)).toEqual(['2']);
+  const items = client.scan({}, { pageSize: 1 });
+  await clock.until(items.next());
+  await clock.until(client.delete('b'));
+  expect(((await clock.until(items.next())).value as ReadableItem).text()).toBe('2');
 });

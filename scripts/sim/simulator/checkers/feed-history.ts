@@ -68,7 +68,8 @@ export class FeedHistory {
   checkBatch(after: number, index: number, changes: readonly KeyChange[]): string | null {
     if (index < after) return `a feed goes back from entry ${after} to ${index}`;
     const shown = changes.map(
-      (change) => `${change.type} ${describe(toHex(change.key), 'value' in change ? cellOf(change) : null)}`,
+      (change) =>
+        `${change.type} ${describe(toHex(change.key), 'value' in change ? cellOf(change) : null)}`,
     );
     const right = this.#changes
       .filter((change) => change.index > after && change.index <= index)
@@ -89,7 +90,8 @@ export class FeedHistory {
         .join(', ');
     for (const [at, change] of this.#changes.entries()) {
       if (isExact && change.index > index) break;
-      const beginsLaterEntry = change.index > index && change.index !== this.#changes[at - 1]?.index;
+      const beginsLaterEntry =
+        change.index > index && change.index !== this.#changes[at - 1]?.index;
       const mayBeShown = !isExact && (change.index === index || beginsLaterEntry);
       if (mayBeShown && describeState() === shown) return null;
       applyChange(state, change);

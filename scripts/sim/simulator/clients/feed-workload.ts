@@ -43,9 +43,10 @@ export class FeedWorkload {
   /** A long outage can fail the first read of a feed or a watch. Any other error fails the run. */
   #repeat(run: () => Promise<void>): void {
     const { scheduler } = this.#world;
-    const again = (error?: unknown): void =>
+    const again = (error?: Error): void =>
       scheduler.after(0, () => {
-        if (error !== undefined && !(error instanceof TangaroaError && error.retryable)) throw error;
+        if (error !== undefined && !(error instanceof TangaroaError && error.retryable))
+          throw error;
         this.#repeat(run);
       });
     run().then(() => again(), again);

@@ -104,7 +104,8 @@ export class LibraryWorkloadClient implements HonestSimClient {
 
   #scheduleNext(library: TangaroaClient): void {
     const { scheduler, random, plan } = this.#world;
-    const thinkMsMax = (this.#watchWorkload ?? this.#feedWorkload) === null ? plan.thinkMsMax : WATCHING_MS;
+    const thinkMsMax =
+      (this.#watchWorkload ?? this.#feedWorkload) === null ? plan.thinkMsMax : WATCHING_MS;
     scheduler.after(random.below(2 * thinkMsMax), () => {
       if (this.#isPaused) return;
       this.#inFlight++;

@@ -1,0 +1,209 @@
+/** C16, C17: tests what an executor's journal answers. */
+import { expect, test, vi } from 'vitest';
+import { fromUtf8, prefixRange, toHex, utf8 } from '../../../src/base/bytes.ts';
+import { limits } from '../../../src/base/limits.ts';
+import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
+import {
+  decodeHistoryAnswer,
+  encodeHistoryQuery,
+  type ChangesQuery,
+  type HistoryQuery,
+} from '../../../src/key-value/history-query.ts';
+import { itemRecordCodec } from '../../../src/key-value/items.ts';
+import { keyValueMachine } from '../../../src/key-value/machine.ts';
+import {
+  decodeBuiltInQueryResult,
+  encodeBuiltInQuery,
+} from '../../../src/machine/built-in-query.ts';
+import { readErrorCode } from '../../../src/machine/error-result.ts';
+import { openExecutor } from '../../../src/machine/executor.ts';
+import type { JournalSizes } from '../../../src/machine/journal/change-journal.ts';
+import * as fixture from '../../../scripts/lib/fixtures/machine.ts';
+import { ROOMY_JOURNAL } from '../../../scripts/sim/simulator/journal-sizes.ts';
+
+const { put, remove, runCommands, timeOf } = fixture;
+const READER = { id: fixture.ALICE, role: 'reader' };
+const CHANGES: ChangesQuery = {
+  type: 'changes',
+  ...prefixRange(utf8('m/')),
+  after: 0,
+  replacedOf: null,
+  skip: 0,
+  bytesMax: 2 ** 32 - 1,
+};
+
+const expiring = (name: string, expiresAtMs: number) =>
+  ({ ...put(name, 'brief'), expiresAtMs }) as KeyValueOperation;
+
+async function openNode(sizes: Partial<JournalSizes> = {}) {
+  const clock = { wallMs: 0, monotonicMs: 0 };
+  const database = fixture.memoryDatabase();
+  const machine = await openExecutor({
+    database,
+    digest: fixture.sha256,
+    machine: keyValueMachine(),
+    queryLimit: undefined,
+    wallMs: () => clock.wallMs,
+    journal: { sizes: { ...ROOMY_JOURNAL, ...sizes }, monotonicMs: () => clock.monotonicMs },
+  });
+  const ask = async (more: Partial<HistoryQuery> = {}, client = READER) => {
+    const query = encodeHistoryQuery({ ...CHANGES, ...more });
+    const { result } = await machine.query(query, client);
+    return decodeHistoryAnswer(result) ?? readErrorCode(result);
+  };
+  /** The changes as lines, or the error. */
+  const lines = async (...asked: Parameters<typeof ask>) => {
+    const answer = await ask(...asked);
+    if (typeof answer !== 'object' || answer?.type !== 'changes') return answer;
+    return answer.changes.map(({ index, type, key, record }) => {
+      const { value } = record.length > 0 ? itemRecordCodec.decode(key, record) : { value: null };
+      return `${index} ${type} ${fromUtf8(key)} ${value ? fromUtf8(value as Uint8Array) : '-'}`;
+    });
+  };
+  const run = (...commands: KeyValueCommand[]) => runCommands(machine, ...commands);
+  return { machine, database, clock, ask, lines, run };
+}
+
+test('C16: the journal has each write that took effect, and tells expiry from deletion', async () => {
+  const { run, lines } = await openNode();
+  await run(put('m/a', '1'), put('n/a', 'other'), put('m/a', '2'), expiring('m/b', timeOf(3)));
+  const failing = [put('m/c', 'undone'), fixture.increment('m/a')];
+  await run(remove('m/none'), { type: 'transaction', compares: [], then: failing, else: [] });
+  await run(remove('m/a'));
+  const right = [
+    '1 put m/a 1',
+    '1 put m/a 2',
+    '1 put m/b brief',
+    '3 expire m/b -',
+    '3 delete m/a -',
+  ];
+  expect(await lines()).toEqual(right);
+  expect(await lines({ after: 1 })).toEqual(right.slice(3));
+  expect(await lines({ after: null })).toEqual([]);
+  expect(await lines({ after: 4 })).toBe('history-lost');
+});
+
+test('C16: a speculative entry adds nothing, and a reopened state has no history', async () => {
+  const { machine, lines, run } = await openNode();
+  await machine.execute(
+    fixture.entryAt(1, [fixture.request({ first: 1n, commands: [put('m/a', 'early')] })]),
+  );
+  await machine.apply({ ...fixture.entryAt(1, []), hash: 'ab'.repeat(32) });
+  await run(put('m/b', '1'));
+  expect(await lines()).toEqual(['2 put m/b 1']);
+  machine.reopen();
+  expect([await lines({ after: 1 }), await lines({ after: 2 })]).toEqual(['history-lost', []]);
+});
+
+test('C17: no entry executes a query of the journal, and the role must cover its range', async () => {
+  const { machine, lines } = await openNode();
+  const raw = [encodeHistoryQuery(CHANGES)];
+  const outcome = await fixture.applyRequest(machine, fixture.request({ first: 1n, raw }));
+  expect(fixture.firstResultKind(outcome)).toBe('invalid-command');
+  expect(await lines({}, { ...READER, role: 'reader:m/x' })).toBe('forbidden');
+  const formerRoles = [{ client: READER.id, role: 'reader:n/' }];
+  await machine.apply({ ...fixture.entryAt(2, []), formerRoles });
+  expect([await lines({ after: 1 }), await lines({ after: 2 })]).toEqual(['history-lost', []]);
+});
+
+test('C17: an answer names the entry of the first change that did not fit, and skip continues it', async () => {
+  const { run, ask, lines } = await openNode({ answerChangesMax: 2 });
+  await run(put('m/a', '1'), put('m/b', '2'), put('m/c', '3'));
+  expect(await ask()).toMatchObject({ more: 1, changes: { length: 2 } });
+  expect(await lines({ skip: 2 })).toEqual(['1 put m/c 3']);
+  expect(await ask({ bytesMax: 0 })).toMatchObject({ more: 1, changes: [] });
+  expect(await ask({ skip: 2 ** 32 - 1 })).toMatchObject({ more: null, changes: [] });
+});
+
+test('C17: the largest change fits into an answer', async () => {
+  const { run, ask } = await openNode();
+  const largest = expiring('m/'.padEnd(limits.keyBytesMax, 'k'), 2 ** 40);
+  await run({ ...largest, value: new Uint8Array(limits.valueBytesMax) } as KeyValueOperation);
+  expect(await ask()).toMatchObject({ more: null, changes: { length: 1 } });
+});
+
+test('C17: only a dropped record of its own range loses a query', async () => {
+  const { run, lines } = await openNode({ largeBytes: 40_000 });
+  await run(put('m/a', 'small'));
+  for (const name of ['n/1', 'n/2', 'n/3']) await run(put(name, 'x'.repeat(17_000)));
+  expect(await lines()).toEqual(['1 put m/a small']);
+  expect(await lines(prefixRange(utf8('n/')))).toBe('history-lost');
+});
+
+test('C16: a node keeps replaced records for a minute after a query for them, up to a limit for each entry', async () => {
+  const { run, lines, clock } = await openNode({ replacedBytesMax: 100 });
+  await run(put('m/a', 'old'), put('m/b', 'old'), put('m/c', 'x'.repeat(100)), put('m/d', 'old'));
+  await run(put('m/b', 'unread'));
+  expect(await lines({ after: 1, replacedOf: 1 })).toBe('history-lost');
+  clock.monotonicMs += 59_000;
+  await run(put('m/a', 'new'), remove('m/a'), put('m/b', 'new'), put('m/e', 'new'));
+  expect(await lines({ after: 2, replacedOf: 1 })).toEqual(['3 put m/a old']);
+  expect(await lines({ after: 2, replacedOf: 2 })).toEqual(['3 put m/a old', '3 put m/b unread']);
+  await run(remove('m/c'), remove('m/d'));
+  expect(await lines({ after: 3, replacedOf: 1 })).toBe('history-lost');
+  clock.monotonicMs += 60_000;
+  await run(put('m/e', 'unread'));
+  expect(await lines({ after: 4, replacedOf: 4 })).toBe('history-lost');
+});
+
+test('C16, X3: an entry that leaves expired records is listed, and nobody gets one as replaced', async () => {
+  const { run, ask, lines } = await openNode();
+  for (let entry = 0; entry < 5; entry++)
+    await run(...Array.from({ length: 220 }, (_, at) => expiring(`a/${entry}/${at}`, timeOf(7))));
+  await run(expiring('m/secret', timeOf(7)));
+  await ask({ replacedOf: 0 });
+  await run(put('m/secret', 'new'));
+  expect(await lines({ after: 6, replacedOf: 6 })).toEqual([]);
+  expect(await ask({ after: 6 })).toMatchObject({ backlogs: [{ index: 7, timestamp: timeOf(7) }] });
+  // The node's clock is behind the log's time.
+  expect(await ask({ after: 7, ...prefixRange(utf8('a/')) })).toMatchObject({ isDue: true });
+});
+
+test('C17, X3: queries share one read of the due keys, and only their range is due', async () => {
+  const { run, ask, clock, database } = await openNode();
+  await run(expiring('m/a', 5_000), expiring('n/a', 6_000));
+  const iterator = vi.spyOn(database, 'iterator');
+  const due = (): Promise<unknown[]> =>
+    Promise.all(
+      ['m/', 'n/', 'm/'].map(async (prefix) => {
+        const answer = await ask({ type: 'peek', after: 1, ...prefixRange(utf8(prefix)) });
+        return (answer as { hasNews: boolean }).hasNews;
+      }),
+    );
+  expect([await due(), iterator.mock.calls.length]).toEqual([[false, false, false], 0]);
+  clock.wallMs = 5_000;
+  await due();
+  expect([await due(), iterator.mock.calls.length]).toEqual([[true, false, true], 1]);
+  clock.wallMs = 6_000;
+  expect([await due(), iterator.mock.calls.length]).toEqual([[true, true, true], 2]);
+  expect(await ask({ after: 1, replacedOf: 1 })).toMatchObject({ isDue: false });
+});
+
+test('C17, L2: a round is charged for its slots, and its queries get busy once it has examined a table', async () => {
+  const { machine, run } = await openNode({ changes: 256, blockChanges: 256 });
+  await run(...Array.from({ length: 200 }, (_, at) => put(`a/${at}`, '')));
+  const queries = Array.from({ length: 3 }, () => encodeHistoryQuery(CHANGES));
+  const { result, work } = await machine.query(
+    encodeBuiltInQuery({ type: 'all', queries }),
+    READER,
+  );
+  const { value } = decodeBuiltInQueryResult(result) as { value: { results: Uint8Array[] } };
+  expect(value.results.map(readErrorCode)).toEqual([null, null, 'busy']);
+  expect(work).toBeGreaterThan(10);
+});
+
+test('C17: the queries and answers keep their bytes', async () => {
+  const { machine, run } = await openNode();
+  await run(put('m/a', 'v'));
+  const queries = [CHANGES, { ...CHANGES, type: 'peek', replacedOf: 1 } as const];
+  const bytes = queries.map(encodeHistoryQuery);
+  for (const query of [...bytes]) bytes.push((await machine.query(query, READER)).result);
+  expect(bytes.map(toHex)).toMatchInlineSnapshot(`
+    [
+      "0900026d2f0100026d300100000000000000000000000000ffffffff",
+      "0a00026d2f0100026d30010000000000000000010000000000000001",
+      "09000000000100000000000000010000036d2f610000000e00000000000000010000000000760000000000",
+      "0a01",
+    ]
+  `);
+});
