@@ -218,10 +218,13 @@ export function hasLiveLink({ links }: StatusReport, id: NodeId): boolean {
 
 /**
  * For how long the reporting node has had no link to the node `id`, and why. Undefined if the link is up, or the report
- * does not say.
+ * does not say. L8: a link that was closed for its silence has been down since its last message.
  */
 export function linkOutageTo({ links }: StatusReport, id: NodeId): LinkStatus['missing'] {
-  return links.find(({ peer, connected }) => peer === id && !connected)?.missing;
+  const link = links.find(({ peer, connected }) => peer === id && !connected);
+  const silentMs = link?.lastHeardAgoMs ?? 0;
+  if (link?.missing === undefined || silentMs <= limits.peerSilenceMs) return link?.missing;
+  return { ...link.missing, forMs: Math.max(link.missing.forMs, silentMs) };
 }
 
 function whyMissing({ unanswered }: ClusterView, id: NodeId): string {

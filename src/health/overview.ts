@@ -19,6 +19,7 @@ import {
 } from './cluster-view.ts';
 import { describeEquivocation } from './evidence.ts';
 import { findLogClockSkew, describeLogClockSkew, type LogClockSkew } from './log-time.ts';
+import { provesRecovery, type Stall } from './recovery.ts';
 import { spaceUsageByPrefix, type PrefixSpaceUsage } from './space.ts';
 import { diagnoseStall } from './stalled.ts';
 
@@ -104,17 +105,19 @@ const ENTRIES_UNDER_WAY = 8;
 
 /**
  * Builds a node's overview from its `report`. `view` contains only that report. `earlier` is a view that is at least
- * half a second older, and is used to detect stalls.
+ * half a second older, and is used to detect stalls. `stall` is one that has not been proven to have ended.
  */
 export function buildOverview(
   report: StatusReport,
   view: ClusterView,
   earlier: ClusterView,
   names: Pick<ClusterOverview, 'cluster' | 'protocol'>,
+  stall: Stall | null = null,
 ): ClusterOverview {
   const { core } = report;
   const { members, clients } = view.configuration;
-  const stalled = diagnoseStall(view, earlier);
+  const lasts = stall !== null && !provesRecovery(stall, report, view, earlier);
+  const stalled = diagnoseStall(view, earlier) ?? (lasts ? stall.diagnosis : null);
   const ahead = findLogClockSkew(view);
   return {
     cluster: names.cluster,

@@ -122,5 +122,7 @@ test('a node that finds no quorum raises the alarm after ten seconds', () => {
   expect(alarms()).toEqual([]);
   vi.advanceTimersByTime(500);
   expect(alarms()).toEqual(['member', 'member', 'member', 'writes']);
-  expect(headline()).toBe('No quorum, as node1 sees it');
+  expect(headline()).toBe(
+    'Writes are failing, as node1 sees it: no quorum. Bring back 2 of node2, node3 and node4',
+  );
 });

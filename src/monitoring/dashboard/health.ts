@@ -1,8 +1,11 @@
 /** Summarizes the health of the cluster in a headline and a few sentences. */
 import { formatList, formatUsedSpace, isSpaceNearlyFull } from '../../base/text.ts';
-import type { ClusterOverview } from '../../health/overview.ts';
+import type { ClusterOverview, MemberOverview } from '../../health/overview.ts';
 
 export type HealthLevel = 'well' | 'worn' | 'lost';
+
+const VOTING: readonly MemberOverview['standing'][] = ['voter', 'leaving'];
+const ASK_ALL = 'run “tangaroa why”';
 
 export function healthLevelOf(overview: ClusterOverview): HealthLevel {
   const { stalled, reserve, notReady, leader, diverged } = overview;
@@ -18,16 +21,16 @@ export function healthLevelOf(overview: ClusterOverview): HealthLevel {
 }
 
 /**
- * The page's title. If the node sees no quorum, the title says that this is the node's own view, because the node may
- * be cut off while the others still have a quorum.
+ * The page's title. If writes fail, it names the node that sees this, because that node may be cut off while the others
+ * still have a quorum.
  */
 export function healthHeadline(overview: ClusterOverview): string {
   const { node, leader, members, stalled, diverged } = overview;
   const level = healthLevelOf(overview);
   if (level === 'well') return 'All is well';
   if (stalled !== null && overview.starting) return `${node} is starting`;
-  if (stalled?.code === 'no-quorum') return `No quorum, as ${node} sees it`;
-  if (level === 'lost') return `Writes are failing, as ${node} sees it`;
+  if (stalled !== null)
+    return `Writes are failing, as ${node} sees it: ${causeAndRemedy(overview)}`;
   const faulty = faultyIn(overview);
   if (faulty.length > 0) return `Available, but ${formatList(faulty)} signed contradictions`;
   const isCutOff = members.some(({ id, state }) => id === leader && state === 'silent');
@@ -41,6 +44,18 @@ export function healthHeadline(overview: ClusterOverview): string {
   const { healthy, voters } = overview.reserve;
   if (healthy < voters) return `Degraded: ${healthy} of ${voters} voters`;
   return overview.notReady.length > 0 ? `${node} is not ready` : 'Available, but no voter may fail';
+}
+
+function causeAndRemedy({ stalled, members, reserve }: ClusterOverview): string {
+  const missing = members
+    .filter(({ standing, state }) => VOTING.includes(standing) && state !== 'up')
+    .map(({ id }) => id);
+  if (stalled?.code === 'no-leader') return `no leader is elected. If this lasts, ${ASK_ALL}`;
+  if (stalled?.code !== 'no-quorum' || reserve.mayStop >= 0)
+    return `too few voters sign. To see why, ${ASK_ALL}`;
+  const needed = -reserve.mayStop;
+  const some = needed < missing.length ? `${needed === 1 ? 'one' : needed} of ` : '';
+  return `no quorum. Bring back ${some}${formatList(missing)}`;
 }
 
 /** Q1: the limits that are nearly full, so that operators are warned before any write is refused. */

@@ -7,6 +7,7 @@ import type { Configuration } from '../../consensus/model/configuration.ts';
 import { listConfigChanges } from '../../health/configuration-changes.ts';
 import { clusterEventsBetween } from '../../health/events.ts';
 import { buildOverview, type ClusterOverview } from '../../health/overview.ts';
+import { initialStall, type Stall } from '../../health/recovery.ts';
 import {
   clusterViewFromOneNode,
   type ClusterView,
@@ -46,6 +47,7 @@ export class NodeMonitor {
   #views: readonly ClusterView[] = [];
   /** A node may learn of a configuration some polls before its core enters that epoch. */
   #reportedConfiguration: Configuration | null = null;
+  #stall: Stall | null = null;
   #startPollsLeft = START_POLLS;
   #timer: NodeJS.Timeout | undefined;
 
@@ -82,7 +84,10 @@ export class NodeMonitor {
     const report = read();
     const view = clusterViewFromOneNode(report, membership());
     this.#views = [...this.#views, view].slice(-STALLED_POLLS);
-    const own = buildOverview(report, view, this.#views[0] ?? view, this.#options);
+    if (this.latest === null) this.#stall = initialStall(report);
+    const own = buildOverview(report, view, this.#views[0] ?? view, this.#options, this.#stall);
+    const { sinceMs = report.clockMs } = this.#stall ?? {};
+    this.#stall = own.stalled && { diagnosis: own.stalled, sinceMs };
     if (own.notReady.length === 0) this.#startPollsLeft = 0;
     const starting = this.#startPollsLeft > 0;
     if (starting) this.#startPollsLeft--;

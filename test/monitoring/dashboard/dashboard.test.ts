@@ -68,7 +68,9 @@ test.skipIf(browser === null)(
     const missing = { node2: { forMs: 9_000 }, node3: { forMs: 9_000 } };
     stage.node.said = { leader: 'node2', missing };
     const shown = await visit(running.url);
-    expect(shown).toContain('<title>No quorum, as node1 sees it · dev</title>');
+    expect(shown).toContain(
+      '<title>Writes are failing, as node1 sees it: no quorum. Bring back one of node2 and node3 · dev</title>',
+    );
     expect(shown).toContain('no writes, term 5');
     // The node's last report as leader is too old to be shown.
     expect(shown).not.toMatch(/tag leads|which leads/u);

@@ -22,10 +22,17 @@ const withSpace = (prefix: string, used: number): ClusterOverview => ({
 
 test.for<readonly [string, ClusterOverview]>([
   ['All is well', HEALTHY],
-  ['No quorum, as node1 sees it', overviewOf({ missing: { node2: OUTAGE, node3: OUTAGE } })],
   [
-    'Writes are failing, as node1 sees it',
-    { ...HEALTHY, stalled: { code: 'no-space', text: '', detail: {} } },
+    'Writes are failing, as node1 sees it: no quorum. Bring back one of node2 and node3',
+    overviewOf({ missing: { node2: OUTAGE, node3: OUTAGE } }),
+  ],
+  [
+    'Writes are failing, as node1 sees it: too few voters sign. To see why, run “tangaroa why”',
+    overviewOf({ accepted: 812 }),
+  ],
+  [
+    'Writes are failing, as node1 sees it: no leader is elected. If this lasts, run “tangaroa why”',
+    overviewOf({ leader: null }),
   ],
   ['Available, but node3 signed contradictions', overviewOf({ evidence: EVIDENCE })],
   ['Available, but acme/ is nearly full', withSpace('acme/', 900)],
