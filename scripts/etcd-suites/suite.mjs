@@ -86,7 +86,7 @@ export async function withCluster(folder, use) {
 async function sealAll(data) {
   const cluster = ['--cluster', data];
   await runOrThrow(process.execPath, [main, 'seal', 'new', '--all', ...cluster], {});
-  await runOrThrow(process.execPath, [main, 'change', 'set', '--seal-all', 'yes', ...cluster], {});
+  await runOrThrow(process.execPath, [main, 'seal', 'values', '--all', ...cluster], {});
   // Nodes check for new sealing keys every second.
   await sleep(2_000);
 }

@@ -362,7 +362,7 @@ const ETCD_ROWS: readonly Row[] = [
         stage.path('old/ca.pem'),
         '--json',
       ];
-      expect(await stage.do('seal', 'new', 'beta/', ...here)).toContain(
+      expect((await stage.run('seal', 'new', 'beta/', ...here)).out).toContain(
         'such as node1, never uses a sealing key',
       );
       await expect.poll(() => stage.said).toContain('etcd-sealing-refused');

@@ -83,3 +83,8 @@ test('status reports prefixes where nodes accept plain values, except below a se
   expect(told('acme/')).toContain("below x/*; to refuse them: tangaroa change set --sealed 'x/*'");
   expect(told('')).not.toContain('nodes still accept unsealed values');
 });
+
+test('the next step does not repeat a --key that names no key', async () => {
+  const { code, err } = await seal('new', 'gamma/', '--key=an-unknown-form-of-secret');
+  expect([code, err.includes('seal values'), err.includes('of-secret')]).toEqual([0, true, false]);
+});

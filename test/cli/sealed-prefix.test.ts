@@ -27,6 +27,7 @@ test('Q4: an empty prefix is sealed at once, and one with values by seal values'
     'nodes accept only sealed values',
   );
   expect(await stage.fail(7, 'put', 'empty/a', 'plain', far)).toContain('not-sealed');
+  await stage.do('change', 'set', '--sealed=empty/');
   expect((await stage.run('seal', 'new', 'used/')).err).toContain('this only makes the key');
   await stage.do('put', 'used/b', 'plain', far);
   await stage.do('seal', 'values', 'used/a');

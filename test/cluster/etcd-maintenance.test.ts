@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
@@ -47,17 +47,17 @@ test('a node that lacks the key of its client runs, and its log and `status` say
   expect(cluster.log('node1').match(/etcd-duties-failed/gu)).toHaveLength(1);
 });
 
-test('a node follows the role of its client', async () => {
+test('a node follows the listing of its client', async () => {
   await using cluster = await RealCluster.make(1, FLAGS);
   await cluster.start();
-  for (const [role, warning] of [
-    ['reader', /ends leases/u],
-    ['writer', /^$/u],
-  ] as const) {
-    expect(await cluster.run(['client', 'role', 'node1', role, '--key=admin'])).toMatchObject({
-      code: 0,
-    });
-    await expect.poll(() => warningsOf(cluster), PATIENT).toMatch(warning);
-  }
+  const change = async (...words: readonly string[]): Promise<void> =>
+    expect(await cluster.run(['client', ...words, '--key=admin'])).toMatchObject({ code: 0 });
+  await change('remove', 'node1');
+  await expect.poll(() => warningsOf(cluster), PATIENT).toMatch(/ends leases/u);
+  // W27: a reader is enough, because it votes.
+  const request = await cluster.run(['join', cluster.dataDirectory('node1'), '--client=node1']);
+  writeFileSync(path.join(cluster.cwd, 'node1.json'), request.out);
+  await change('add', 'node1.json', '--role=reader');
+  await expect.poll(() => warningsOf(cluster), PATIENT).toBe('');
   expect(cluster.log('node1')).not.toContain('etcd-duties-failed');
 });

@@ -87,7 +87,7 @@ test('a gateway that cannot serve says why', async () => {
     return err;
   };
   expect(await refused('--key=nobody')).toContain(
-    'there is no key file or client key named nobody',
+    'there is no key file or client key with the name that --key',
   );
   expect(await refused('--etcd=0.0.0.0:0')).toContain('Run a gateway beside each program');
   for (const [name, flag] of [

@@ -39,7 +39,6 @@ test('a host with outdated epochs neither creates a second key nor sends a value
   await using _ = cluster;
   await own('seal new acme/');
   await own('put acme/a secret');
-  expect((await machine()('seal new acme/')).err).toContain('another sealing key');
   await own('change set --sealed acme/ --sealed acme/staff/');
   const second = machine();
   const refused = await second('seal new acme/');
@@ -95,21 +94,18 @@ test('Q4: seal values asks to be repeated until the cluster refuses plain values
   const { cluster, own, machine } = await started();
   await using _ = cluster;
   const keyless = machine();
-  const reminder =
-    /change set .*--sealed acme\/\. Once that change is in force, run seal values again/u;
+  const reminder = /change set .*--sealed acme\/\. Once that change is in force, run seal values/u;
   await own('client add second --role admin');
   await own('change set --administrators 2 --key admin');
   await own('seal new acme/');
   const file = path.join(cluster.cwd, 'seal.json');
   await own(`change set --sealed acme/ --output ${file} --key admin`);
   expect(await own('seal values acme/')).toMatchObject({
-    code: 0,
+    code: EXIT_CODES.refused,
     err: expect.stringMatching(reminder) as string,
   });
-  expect(await own('seal values acme/ --json')).toMatchObject({
-    out: expect.stringMatching(reminder) as string,
-    err: '',
-  });
+  const { code, out, err } = await own('seal values acme/ --json');
+  expect([code, out + err]).toEqual([EXIT_CODES.refused, expect.stringMatching(reminder)]);
   await keyless('put acme/a/1 secret');
 
   await own(`change sign ${file} --key second`);

@@ -4,12 +4,13 @@
  * @module-tag long
  */
 import { randomBytes } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Etcd } from '../../examples/move-from-etcd/etcd.js';
 import { RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
+import { RealGateway } from '../../scripts/lib/cluster/real-gateway.ts';
 import { ProcessSupervisor } from '../../scripts/lib/processes/supervisor.ts';
 import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { run } from '../../scripts/lib/run.mjs';
@@ -68,7 +69,10 @@ async function startEtcd(peerPort: number): Promise<void> {
 
 /** Writes binary keys. Most are direct successors of each other, which a wrong paging would skip. */
 async function fill(keys: number, prefix: string): Promise<void> {
-  const etcd = new Etcd(env.OLD, ['ca.crt', 'client.crt', 'client.key'].map(file));
+  const etcd = new Etcd(
+    env.OLD,
+    ['ca.crt', 'client.crt', 'client.key'].map((name) => readFileSync(file(name))),
+  );
   for (let first = 0; first < keys; first += 100)
     await etcd.put(
       Array.from({ length: 100 }, (_, at) => ({
@@ -178,6 +182,20 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       const output = await type(`${RECIPE.replace('"$OLD" "$NEW"', urls)} ${flags}`, 1);
       expect(output).toContain(message);
       expect(output).not.toMatch(/empty it|etcdctl/u);
+    });
+
+    test('names the remedy for a server that may only read', async () => {
+      await using reader = await RealGateway.start(cluster, 'reader');
+      const output = await type(`NEW=http://${reader.address} move`, 1);
+      expect(output).toContain('tangaroa gateway --key writer');
+    });
+
+    test('does not repeat a secret that stands for the path of a key', async () => {
+      const output = await type(`${RECIPE} --dest-key some-secret`, 1);
+      expect([output.includes('--dest-key'), output.includes('some-secret')]).toEqual([
+        true,
+        false,
+      ]);
     });
 
     test('refuses a cluster that has keys, and prints the command that empties it', async () => {

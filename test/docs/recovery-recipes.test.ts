@@ -113,22 +113,18 @@ test.for([
   expect(await count()).toBe(5);
 });
 
-test.for([
-  ['docs/sharing.md', /seal values(?= acme\/ +# acme[:,])|change set --sealed(?= acme\/ +#)/gu],
-] as const)('the steps of %s seal what a program writes between them', async ([page, pattern]) => {
+test('the steps of docs/sharing.md seal what a program writes between them', async () => {
   await using stage = await BackupFixture.make(1);
   await stage.start('old', NODE);
   const keyless = stage.path('keyless');
   for (const name of ['genesis.json', 'clients/writer.key'])
     cpSync(stage.path('old', name), stage.path('keyless', name));
-  await stage.do('seal', 'new', 'acme/');
-  const steps = read(page).match(pattern) ?? [];
-  const codes: number[] = [];
-  for (const [at, step] of steps.slice(0, 3).entries()) {
-    codes.push((await stage.run('put', `acme/${at}`, 'secret', '--cluster', keyless)).code);
+  const steps = read('docs/sharing.md').match(/(?<=^tangaroa )seal (?:new|values)/gmu) ?? [];
+  for (const [at, step] of steps.slice(0, 2).entries()) {
+    await stage.do('put', `acme/${at}`, 'secret', '--cluster', keyless);
     await stage.do(...step.split(' '), 'acme/');
   }
-  expect(codes.map((code) => code === 0)).toEqual([true, true, false]);
+  await stage.fail(7, 'put', 'acme/2', 'secret', '--cluster', keyless);
   expect(await stage.do('export', '--cluster', keyless)).not.toContain('"secret"');
   expect(await stage.do('get', 'acme/1')).toBe('secret\n');
 });

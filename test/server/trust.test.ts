@@ -81,7 +81,7 @@ test('L1: a node with TLS only does not start among nodes without TLS', async ()
   await init();
   await Promise.all(NODES.map((id) => start(id)));
   expect(await run(['cert', 'create', '--cluster', 'c'], { cwd })).toMatchObject({ code: 0 });
-  await expect(start('node1')).rejects.toThrow('Restart all nodes with --plain first');
+  await expect(start('node1')).rejects.toThrow('First run change set --encrypted yes');
   // A joining node may still be alone, or find too few nodes to decide.
   await Promise.all([...nodes.values()].map((node) => node.stop()));
   nodes.clear();

@@ -4,6 +4,7 @@ import { mayWrite, permittedPrefixes } from '../../base/role.ts';
 import { formatList } from '../../base/text.ts';
 import { leavesLoopback } from '../../client/admin/remote-defaults.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
+import { hasRemoteNode } from '../../wire/address.ts';
 import type { GenesisDocument } from '../../wire/genesis.ts';
 
 export const ENCRYPTED_BY_DEFAULT_NOTE =
@@ -29,6 +30,17 @@ export function readingNodeNotes(configuration: Configuration, run: Invocation):
   ];
 }
 
+/** For an etcd cluster: names the nodes on separate machines that could destroy all data. */
+export function writingNodeNotes(configuration: Configuration, run: Invocation): readonly string[] {
+  const names = clientsOfNodes(configuration).flatMap(({ name, role }) =>
+    mayWriteAllKeys(role) ? name : [],
+  );
+  if (names.length === 0 || !hasRemoteNode(configuration.members)) return [];
+  return [
+    `one machine can delete all keys, through the client of ${formatList(names)}. ${run.program} doctor, on a node, says how to end that`,
+  ];
+}
+
 /** For the change that gives a cluster on loopback its first node on another machine. */
 export function leftLoopbackWarnings(
   before: Configuration,
@@ -39,9 +51,5 @@ export function leftLoopbackWarnings(
   if (!leavesLoopback(before, after)) return [];
   const links = after.encrypted && !before.encrypted ? [ENCRYPTED_BY_DEFAULT_NOTE] : [];
   if (service !== 'etcd') return links;
-  const writers = clientsOfNodes(after).flatMap(({ name, role }) =>
-    mayWriteAllKeys(role) ? name : [],
-  );
-  const unsafe = `${formatList(writers)} may each delete all keys. ${run.program} doctor, on such a node, says how to end that`;
-  return [...links, ...readingNodeNotes(after, run), ...(writers.length === 0 ? [] : [unsafe])];
+  return [...links, ...readingNodeNotes(after, run), ...writingNodeNotes(after, run)];
 }
