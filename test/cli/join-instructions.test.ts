@@ -233,15 +233,8 @@ test('a request with the name of a listed client gets no certificate', async () 
 test('a request does not get the role of a former administrator by its name', async () => {
   await stage.out('client', 'add', 'anna', '--role', 'admin');
   await stage.out('client', 'remove', 'anna', '--key', 'root');
-  const add = [
-    'client',
-    'add',
-    '--role=writer',
-    await ask('shop', '--client', 'anna'),
-    '--key',
-    'root',
-  ];
-  expect((await stage.run(...add)).err).toContain('choose its role with --role');
+  const add = ['client', 'add', await ask('shop', '--client', 'anna'), '--key', 'root'];
+  expect((await stage.run(...add)).err).toContain('a new client needs a role');
   expect(await stage.out(...add, '--role', 'reader')).toContain('client anna is reader');
 });
 
