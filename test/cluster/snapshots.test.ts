@@ -12,6 +12,7 @@ import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { entryKeyRange } from '../../src/storage/log-records.ts';
+import { checksumKeyOf, checksumOf } from '../../src/storage/leveldb/checksum-records.ts';
 import { stampStateWithRelease } from '../../src/storage/outdated-state.ts';
 import { classicLevel } from '../storage/fixtures.ts';
 import { sized } from '../support/size.ts';
@@ -111,7 +112,7 @@ test(
 );
 
 test(
-  'a value that was corrupted on disk is detected and repaired',
+  'K7: a wrong value that its checksum confirms, as after a bug, is detected and repaired',
   { timeout: LIMIT_MS },
   async () => {
     await using cluster = await RealCluster.make();
@@ -123,7 +124,8 @@ test(
     const state = classicLevel(path.join(cluster.dataDirectory('node3'), 'state'));
     const key = Buffer.concat([Uint8Array.of(2), utf8('rare')]);
     const record = (await state.get(key)) as Uint8Array;
-    await state.put(key, Buffer.concat([record.subarray(0, -4), utf8('lies')]));
+    const wrong = Buffer.concat([record.subarray(0, -4), utf8('lies')]);
+    await state.batch().put(key, wrong).put(checksumKeyOf(key), checksumOf(wrong)).write();
     // A starting node trusts only LevelDB's tables, and applies again what is not in a table yet.
     await state.compactRange(key, Buffer.concat([key, Uint8Array.of(0)]));
     await state.close();
