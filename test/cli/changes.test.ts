@@ -16,7 +16,6 @@ import {
 } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { proofOfPossessionBytes } from '../../src/wire/next-key.ts';
 import { writeKeyFile } from '../../src/storage/key-files.ts';
 import { testSecretKey } from '../../scripts/lib/fixtures/crypto.ts';
 import { AdminCommandFixture } from './fake-cluster.ts';
@@ -267,14 +266,6 @@ describe('member', () => {
   });
 
   test('rotate-key needs the node, and gives it the key that it makes', async () => {
-    const { ed25519, genesis } = stage.cluster;
-    const node = stage.cluster.node(2);
-    const next = ed25519.publicKey(node.nextKey);
-    const proof = ed25519.sign(
-      proofOfPossessionBytes(genesis.clusterId, node.id, next),
-      node.nextKey,
-    );
-    node.nextKeyAnswer = Uint8Array.of(...next, ...proof);
     const { out } = await stage.run('member', 'rotate-key', 'n2');
     const [, key] = /^epoch 1: n2 will have the key ([0-9a-f]{16})\n/u.exec(out) ?? [];
     expect(out).toContain(`epoch 2: n2 has the key ${key}\n`);

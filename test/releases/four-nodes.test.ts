@@ -54,7 +54,10 @@ test('the key-value log has every record', async () => {
   await using cluster = unpack();
   await restore(cluster, 'key-value', 'key-value');
   const { out } = await cluster.run(['export', '--key=owner']);
-  expect(createHash('sha256').update(out).digest('hex')).toBe(EXPORT_DIGEST);
+  // The counter was incremented five times between that export and the kill.
+  const late = '{"key":"late","counter":"5"}\n';
+  expect(out).toContain(late);
+  expect(createHash('sha256').update(out.replace(late, '')).digest('hex')).toBe(EXPORT_DIGEST);
 });
 
 test('the etcd backup has every key, with its revisions', async () => {
