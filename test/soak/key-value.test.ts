@@ -7,7 +7,11 @@
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
-import type { KEY_VALUE_OPCODES, NODE_OPCODES } from '../../src/base/node-codes.ts';
+import type {
+  HISTORY_OPCODES,
+  KEY_VALUE_OPCODES,
+  NODE_OPCODES,
+} from '../../src/base/node-codes.ts';
 import type { TangaroaClient } from '../../src/client/client.ts';
 import { ClientEngine } from '../../src/client/engine.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
@@ -65,7 +69,10 @@ async function withNewClient(use: (client: TangaroaClient) => Promise<unknown>):
 }
 
 /** A new code fails the type check until it has a row here. */
-const BY_CODE: Record<keyof typeof KEY_VALUE_OPCODES | keyof typeof NODE_OPCODES, Operation> = {
+const BY_CODE: Record<
+  keyof typeof KEY_VALUE_OPCODES | keyof typeof HISTORY_OPCODES | keyof typeof NODE_OPCODES,
+  Operation
+> = {
   put: calling((client) => client.put('key', VALUE)),
   get: calling((client) => client.get('key')),
   delete: calling((client) => client.delete('missing')),
@@ -74,6 +81,17 @@ const BY_CODE: Record<keyof typeof KEY_VALUE_OPCODES | keyof typeof NODE_OPCODES
   transaction: calling((client) =>
     client.transaction({ if: [{ key: 'key', exists: true }], then: [{ type: 'get', key: 'key' }] }),
   ),
+  changes: calling((client) => client.changes({ prefix: 'key' }).next()),
+  peek: {
+    ...calling(async (client) => {
+      const feed = client.changes({ prefix: `followed/${turn++}` });
+      await feed.next();
+      const waiting = feed.next();
+      await new Promise(setImmediate);
+      await Promise.all([feed.return?.(), waiting]);
+    }),
+    lingerMs: SUBSCRIPTION_MS,
+  },
   session: asking(encodeBuiltInQuery({ type: 'session' })),
   state: asking(encodeBuiltInQuery({ type: 'state' })),
   all: asking(encodeBuiltInQuery({ type: 'all', queries: [GET, GET] })),
@@ -120,6 +138,13 @@ const OTHERS: Record<string, Operation> = {
       await clients[caller % CALLERS]!.put(`changing/${caller}`, `${turn++}`);
       await changes.next();
     },
+  },
+  'a scan of one moment': {
+    ...calling(async (client) => {
+      const items = client.scan({}, { pageSize: 1, limit: 2 });
+      while ((await items.next()).done !== true);
+    }),
+    lingerMs: SUBSCRIPTION_MS,
   },
   'a lock': calling(async (client) => (await client.lock(`lock/${turn++}`)).release()),
   'a refused put': { run: () => failsWith(reader.put('key', VALUE), 'forbidden') },

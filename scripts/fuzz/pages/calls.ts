@@ -161,7 +161,7 @@ export async function checkDeletion(server: CheckedServer): Promise<void> {
 }
 
 /** A list without a history has, once and in order, all that lasted through the call, and nothing that never existed. */
-export function checkListOverTime<T extends string | bigint>(
+function checkListOverTime<T extends string | bigint>(
   fault: string,
   got: readonly T[],
   moments: readonly (readonly T[])[],

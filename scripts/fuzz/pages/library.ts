@@ -7,7 +7,6 @@ import type { Item } from '../../../src/client/api.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import { toAbbreviatedText } from '../../sim/simulator/checkers/etcd-model.ts';
 import { check, LyingCluster } from '../answers/lying-cluster.ts';
-import { checkListOverTime } from './calls.ts';
 
 export const LIBRARY_BOUNDARIES = [
   'page of items',
@@ -61,7 +60,7 @@ class CheckedLibrary {
       .map((state) => state.filter(([key]) => key.startsWith(prefix)));
   }
 
-  /** Each page shows its own state, so each item must have been true at some time during the scan. */
+  /** C19: all pages together show one of the states during the scan. */
   async checkScan(prefix: string): Promise<void> {
     const { random, victim } = this.#cluster;
     const [first, pageSize, limit] = [
@@ -73,16 +72,8 @@ class CheckedLibrary {
     for await (const item of victim.scan({ prefix }, { pageSize, limit })) items.push(item);
     const [got, states] = [entriesOf(items), this.#statesSince(first, prefix)];
     const keys = got.map(([key]) => key);
-    const last = keys[limit - 1] ?? '~';
-    checkListOverTime(
-      'a scan has false keys',
-      keys,
-      states.map((state) => state.map(([key]) => key).filter((key) => key <= last)),
-    );
-    const isTrue = got.every((entry) =>
-      states.flat().some((truth) => isDeepStrictEqual(entry, truth)),
-    );
-    check(isTrue, 'a scan has false values', { got, states });
+    const isTrue = states.some((state) => isDeepStrictEqual(state.slice(0, limit), got));
+    check(isTrue, 'a scan shows a false state', { got, states });
     if (got.length > pageSize) this.crossed.add('page of items');
     if (got.length > pageSize && this.#acknowledged > first)
       this.crossed.add('write between pages');

@@ -8,6 +8,7 @@ import {
   type KeyValueOperation,
   type TransactionCompare,
 } from '../../../src/key-value/command.ts';
+import { encodeHistoryQuery, type HistoryQuery } from '../../../src/key-value/history-query.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import { decodeResult } from '../../../src/key-value/result.ts';
 import {
@@ -17,7 +18,7 @@ import {
 } from '../../../src/key-value/value.ts';
 import { NEWEST_FORMAT_VERSION } from '../../../src/wire/service.ts';
 import { timeOf } from '../../lib/fixtures/machine.ts';
-import type { Draw, Generators } from './draw.ts';
+import { U32_MAX, type Draw, type Generators } from './draw.ts';
 import type { DrawnMessage, FuzzedService } from './service.ts';
 
 function bytesOrCounter(draw: Draw): Value {
@@ -69,6 +70,26 @@ function command(draw: Draw, kind?: KeyValueCommand['type']): DrawnMessage {
   return { fields, bytes: encodeCommand(fields) };
 }
 
+function historyRange(draw: Draw): Omit<HistoryQuery, 'type'> {
+  const [after, replacedOf] = [draw.orNull(draw.position()), draw.orNull(draw.position())];
+  return { ...draw.interval(), after, replacedOf };
+}
+
+const HISTORY_QUERIES: Generators<HistoryQuery> = {
+  changes: (draw) => ({
+    ...historyRange(draw),
+    skip: draw.pick([0, 0, 1, U32_MAX]),
+    bytesMax: draw.pick([0, 100, U32_MAX]),
+  }),
+  peek: historyRange,
+};
+
+function query(draw: Draw): DrawnMessage {
+  if (draw.chance(3, 4)) return command(draw, draw.pick(['get', 'scan'] as const));
+  const fields = draw.oneOf<HistoryQuery>('type', HISTORY_QUERIES);
+  return { fields, bytes: encodeHistoryQuery(fields) };
+}
+
 function isShorterPage(result: Uint8Array, whole: Uint8Array): boolean {
   const [page, all] = [decodeResult(result), decodeResult(whole)];
   if (!page.ok || !all.ok || page.value.type !== 'scan' || all.value.type !== 'scan') return false;
@@ -86,7 +107,7 @@ export const KEY_VALUE_SERVICE: FuzzedService = {
     const version = draw.orExtreme<KeyValueFormatVersion>(NEWEST_FORMAT_VERSION['key-value'], [1]);
     return () => keyValueMachine(version);
   },
-  query: (draw) => command(draw, draw.pick(['get', 'scan'] as const)),
+  query,
   command,
   write: (draw) => {
     const put = OPERATIONS.put(draw);

@@ -187,7 +187,9 @@ test('C17, L2: a round is charged for its slots, and its queries get busy once i
     encodeBuiltInQuery({ type: 'all', queries }),
     READER,
   );
-  const { value } = decodeBuiltInQueryResult(result) as { value: { results: Uint8Array[] } };
+  const { value } = decodeBuiltInQueryResult(result) as {
+    value: { results: readonly Uint8Array[] };
+  };
   expect(value.results.map(readErrorCode)).toEqual([null, null, 'busy']);
   expect(work).toBeGreaterThan(10);
 });
