@@ -15,6 +15,7 @@ import { nativeDigest } from '../../src/platform/native-crypto.ts';
 import { formatKeyFile, parseKeyFile, type KeyFile } from '../../src/wire/key-file.ts';
 import { useTempDirectory } from './fixtures.ts';
 import { skipWithout } from '../support/capabilities.ts';
+import { lowerLimit } from '../support/limits.ts';
 
 let directory: string;
 let path: string;
@@ -176,7 +177,16 @@ describe('key files', () => {
     await using _reader = await open(path, 'r');
     await writer.close();
     expect(await reading).toEqual(key);
+    lowerLimit('pipeWriterWaitMs', 20);
     await expect(readKeyFile(path, 'node')).rejects.toThrow('is an empty pipe');
+  });
+
+  test('the writer of a named pipe may come second', async () => {
+    execFileSync('mkfifo', [path]);
+    const reading = readKeyFile(path, 'node');
+    await sleep(50);
+    await writeFile(path, formatKeyFile(key, nativeDigest));
+    expect(await reading).toEqual(key);
   });
 
   test('an endless pipe is no key', async () => {
