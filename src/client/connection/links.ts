@@ -139,7 +139,7 @@ export class ClientLinkSet {
     return this.all.filter(({ whyMissing }) => whyMissing === null);
   }
 
-  #hasQuorum(): boolean {
+  hasQuorum(): boolean {
     return this.#deps.identity.isQuorum(this.serving().map(({ id }) => id));
   }
 
@@ -195,7 +195,7 @@ export class ClientLinkSet {
     if (fault !== null) return fault;
     const missing = this.missing();
     const within = `within ${why.afterMs} ms`;
-    if (!this.#hasQuorum())
+    if (!this.hasQuorum())
       return clientError(
         'no-quorum',
         `no quorum ${within}: ${missing.length} of ${this.all.length} nodes are unavailable: ${describeMissing(missing)}. ` +
