@@ -67,8 +67,8 @@ function resolve(importer: string, specifier: string): string {
   return posix.join(posix.dirname(importer), specifier);
 }
 
-/** This file reads the size of the thread pool, which Node.js reveals only in the environment. */
-const READS_POOL_SIZE = 'src/network/lookup.ts';
+/** Node.js reveals the size of its thread pool, and the flags in NODE_OPTIONS, only in the environment. */
+const READ_NODE_SETTINGS = ['src/network/lookup.ts', 'src/server/etcd/start-thread.ts'];
 /** Setting a variable is allowed, reading one is not. */
 const READS_ENVIRONMENT = /\bprocess\.(?:argv\b|env\b(?!\[[^\]]*\] = ))/u;
 
@@ -84,7 +84,7 @@ function checkFile(path: string, text: string): string[] {
       ? [`casts to Verified, only ${VERIFIER_MODULE}/ may`]
       : []),
     ...(NODE_JS_MODULES.includes(module) ? [] : checkPure(code)),
-    ...(module !== CLI_MODULE && path !== READS_POOL_SIZE && READS_ENVIRONMENT.test(code)
+    ...(module !== CLI_MODULE && !READ_NODE_SETTINGS.includes(path) && READS_ENVIRONMENT.test(code)
       ? [`reads arguments or environment, only ${CLI_MODULE}/ may`]
       : []),
   ];
