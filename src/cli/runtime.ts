@@ -28,6 +28,8 @@ export interface CliRuntime {
    * name. A second SIGINT or SIGTERM exits at once.
    */
   readonly stop: AbortSignal;
+  /** Until the result is disposed, the signals that a child process may need go to `handler`, and stop nothing. */
+  divertSignals(handler: (signal: NodeJS.Signals) => void): Disposable;
   /**
    * Runs `work` as a long-running server. A slow reader of standard error then does not delay the process, and a failed
    * write to standard error does not end it. Under `npm start` and npx, `stop` is also aborted when npm's shell has

@@ -57,6 +57,7 @@ export function fakeEnvironment(options: FakeEnvironmentOptions) {
     out,
     err,
     stop: new AbortController().signal,
+    divertSignals: () => ({ [Symbol.dispose]: () => undefined }),
     serve: (work) => work(),
     onExit: (callback) => void exits.push(callback),
     lowerPriority: options.goLast ?? (() => undefined),
