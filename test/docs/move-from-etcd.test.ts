@@ -186,6 +186,7 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
 
     test('names the remedy for a server that may only read', async () => {
       await using reader = await RealGateway.start(cluster, 'reader');
+      await vi.waitFor(() => reader.get('none'), { timeout: 120_000, interval: 500 });
       const output = await type(`NEW=http://${reader.address} move`, 1);
       expect(output).toContain('tangaroa gateway --key writer');
     });

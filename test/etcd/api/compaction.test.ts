@@ -16,7 +16,8 @@ async function make() {
   const time = { ...REAL_SERVER_CLOCK, now: () => nowMs };
   const ownRole = (): string => 'writer';
   const log = vi.fn<EtcdLogger>();
-  const server = () => new HistoryCompactor({ state, cluster, ownRole, log, time });
+  const server = (more = {}) =>
+    new HistoryCompactor({ state, cluster, ownRole, log, time, ...more });
   const put = async (count: number): Promise<void> => {
     const then = [{ type: 'put', key: utf8('a'), value: utf8('1'), lease: 0n }] as const;
     const command = { type: 'transaction', compares: [], then, else: [] } as const;
@@ -61,6 +62,24 @@ test("W4: servers do not repeat each other's compactions", async () => {
   expect(node.progress.applied).toBe(applied);
   expect(await past()).toEqual([5, 5]);
 });
+
+test.for([true, false])(
+  'W27: a reader votes after an hour if it is a voter (%s), and never for a caller',
+  async (isVoter) => {
+    const { cluster, server, put, wait } = await make();
+    const compaction = server({ ownRole: () => 'reader', mayVote: () => isVoter });
+    await put(4);
+    const execute = vi
+      .spyOn(cluster, 'execute')
+      .mockResolvedValue({ revision: 5, steps: [], next: null });
+    await expect(compaction.compact(3, false)).rejects.toThrow('permission denied');
+    await compaction.check();
+    expect(execute).not.toHaveBeenCalled();
+    wait(60 * MINUTE);
+    await compaction.check();
+    expect(execute.mock.calls).toEqual(isVoter ? [[{ type: 'compact', revision: 5 }]] : []);
+  },
+);
 
 test('all compacted history is swept, even in many batches', async () => {
   const { server, put, past } = await make();

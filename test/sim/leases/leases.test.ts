@@ -9,7 +9,7 @@ import { toProtoInt64 } from '../../../src/etcd/api/messages/numbers.ts';
 import { encodeEtcdCommand, type LeaseGrantCommand } from '../../../src/etcd/machine/command.ts';
 import type { ConfigurationChanger } from '../../../scripts/sim/simulator/changes/next-change.ts';
 import { openClientInSimulator } from '../../../scripts/sim/simulator/clients/library.ts';
-import { SimGateway, SimNodeEtcdServer } from '../../../scripts/sim/simulator/etcd/servers.ts';
+import { SimNodeEtcdServer } from '../../../scripts/sim/simulator/etcd/servers.ts';
 import { GATEWAY, LeaseCluster, NODES } from './lease-cluster.ts';
 
 const LOST_MS = 1e8;
@@ -246,19 +246,4 @@ test('W27: voters end no lease that is renewed, although the quorum is lost for 
   cluster.stallDisks(['n3', 'n4'], 30_000);
   await cluster.run(60_000);
   expect(cluster.has(1)).toBe(true);
-});
-
-test('W27: voters compact the history after an hour', async () => {
-  const cluster = await new LeaseCluster(2, DEFAULT_PARAMETERS, NODES).open(['n2', 'n3']);
-  const { world } = cluster.timed;
-  const gateway = new SimGateway(GATEWAY, world, null).endpoint;
-  for (const value of ['old', 'new'])
-    await cluster.finish(gateway.call('KV.put', { key: utf8('a/key'), value: utf8(value) }));
-  gateway.close();
-  await cluster.run(3_500_000);
-  await cluster.finish(cluster.revisionAt('n2', { revision: 2 }));
-  await cluster.run(300_000);
-  await expect(cluster.finish(cluster.revisionAt('n2', { revision: 2 }))).rejects.toThrow(
-    'compacted',
-  );
 });
