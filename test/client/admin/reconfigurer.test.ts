@@ -143,6 +143,21 @@ describe('a change', () => {
     expect(stage.cluster.nodes.flatMap(({ changes }) => changes)).toEqual([]);
   });
 
+  test('C15: is not sent again while `close` keeps the links open for a release', async () => {
+    const stage = new Stage({ edition: 2 });
+    const { cluster, client } = stage;
+    const lock = await stage.until(client.lock('job'));
+    cluster.ignores = () => true;
+    const failure = stage.follow(client.change(ANNA)).catch((error: unknown) => error);
+    await cluster.clock.advance(200);
+    const { length } = cluster.node(1).changes;
+    cluster.mute(1, 2, 3, 4);
+    const closed = Promise.all([lock.release(), client.close()]);
+    expect(await cluster.until(failure, 300)).toMatchObject({ code: 'closed', outcome: 'unknown' });
+    await cluster.until(closed, 2_300);
+    expect([length, cluster.node(1).changes.length]).toEqual([1, 1]);
+  });
+
   test('G10: the first standby of a new cluster also replaces convicted voters', async () => {
     const standby = {
       type: 'add-standby',
