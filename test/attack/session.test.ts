@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_ROUND_OPTIONS, type RunAttacksCommand } from '../../scripts/attack/arguments.ts';
 import type { RoundMeasurements, AttackRoundOptions } from '../../scripts/attack/lab/round.ts';
+import { formatReproduceCommand } from '../../scripts/attack/report/command.ts';
+import { describeRunSetup } from '../../scripts/attack/report/words.ts';
 import { runAttackSession } from '../../scripts/attack/session.ts';
-import { makeAudit, makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
+import { load, makeAudit, makeRound, FOLLOWER_ATTACK, LEADER_ATTACK } from './rounds.ts';
 
 function asked(change: Partial<RunAttacksCommand> = {}): RunAttacksCommand {
   const telling = { json: null, html: null, verbose: false, table: false, evidence: null };
@@ -72,14 +74,46 @@ test('each attack meets all variants in turn, with one seed, and only the real b
   expect(said).toContain('3 of 6: liar against Tangaroa without signatures … fell');
 });
 
-test('no clients compete for keys in the rounds that judge the throughput, and the report says so', async () => {
-  const sharing = async (rounds: number) => {
-    const { plans, report } = await session({ request: { rounds } });
-    const isNoted = report.notes.some((note) => note.includes('compete for keys'));
-    return [...plans.slice(0, 2).map(({ sharesKeys }) => sharesKeys), isNoted];
-  };
-  expect(await sharing(2)).toEqual([true, true, false]);
-  expect(await sharing(3)).toEqual([true, false, true]);
+describe('rounds that judge the throughput have no clients that compete for keys', () => {
+  const request = { rounds: 3 };
+
+  test('so an extra round has them, with a seed of its own', async () => {
+    const sharing = async (rounds: number, attack: unknown) =>
+      (await session({ request: { rounds } })).plans
+        .filter((plan) => plan.attack === attack)
+        .map(({ seed, sharesKeys }) => `${seed} ${sharesKeys}`);
+    expect(await sharing(2, FOLLOWER_ATTACK)).toEqual(['9 true', '10 true']);
+    expect(await sharing(3, LEADER_ATTACK)).toEqual(['9 true', '10 true', '11 true']);
+    expect(await sharing(3, FOLLOWER_ATTACK)).toEqual([
+      '12 true',
+      '9 false',
+      '10 false',
+      '11 false',
+    ]);
+  });
+
+  test('a lie that only they can see breaks the verdict', async () => {
+    const lied = { ...load().answers, wrong: 1, examples: ['two clients won one swap'] };
+    const play = ({ seed, sharesKeys }: AttackRoundOptions) =>
+      makeRound({ seed, load: { ...load(), ...(sharesKeys && { answers: lied }) } });
+    const { report, said } = await session({ request, play });
+    const result = report.results[1]!;
+    expect(result.verdict).toBe('broken');
+    expect(result.reasons.join()).toContain('two clients won one swap');
+    expect(said).toContain('extra round, 1 of 1: nuisance … broken');
+    expect(formatReproduceCommand(report.options, result)).toBe(
+      'npm run attack -- nuisance --seed 12',
+    );
+  });
+
+  test('the throughput of the extra round does not count', async () => {
+    // Counted, the extra round would move the median to a loss of 35 %.
+    const play = ({ seed, sharesKeys }: AttackRoundOptions) =>
+      makeRound({ load: load({ during: { perSecond: sharesKeys || seed === 9 ? 300 : 1_000 } }) });
+    const { report } = await session({ request, play });
+    expect(report.results[1]).toMatchObject({ verdict: 'held', medians: { during: 1_000 } });
+    expect(describeRunSetup(report)).toContain('medians of 3 rounds');
+  });
 });
 
 test('seeds wrap around', async () => {
@@ -111,16 +145,16 @@ describe('a session reports the finished rounds', () => {
       stop.abort();
       throw new Error('the process ended');
     };
-    const { report, plans } = await session({ request: { rounds: 3 }, stop, play });
+    const { report, plans } = await session({ request: { rounds: 2 }, stop, play });
     expect(plans).toHaveLength(2);
     expect(report.results.map(({ attack }) => attack.name)).toEqual(['liar']);
-    expect(report.notes.at(-1)).toBe('1 of 6 rounds ran before it was stopped');
+    expect(report.notes.at(-1)).toBe('1 of 4 rounds ran before it was stopped');
   });
 
   test('when the time limit is reached', async () => {
     const { report, plans } = await session({ request: { rounds: 3, minutes: 1e-9 } });
     expect(plans).toEqual([]);
     expect(report.results).toEqual([]);
-    expect(report.notes.at(-1)).toMatch(/^0 of 6 rounds ran before/u);
+    expect(report.notes.at(-1)).toMatch(/^0 of 7 rounds ran before/u);
   });
 });

@@ -12,6 +12,7 @@ import {
 import { THROUGHPUT_BIN_MS } from '../load/figures.ts';
 import {
   NOT_JUDGED,
+  timedRounds,
   type RoundFailure,
   type RoundMedians,
   type AttackResult,
@@ -39,11 +40,12 @@ export function summarizeAttack(played: AttackRounds): AttackResult {
   const isPromised =
     protocol === 'tangaroa' && without === undefined && rogues <= faultModelOf(protocol)(nodes);
   const rounds = played.rounds.map((round) => roundResult(round, attack, protocol));
-  const medians = mediansOf(rounds);
-  const slowed = medians === null ? [] : throughput(attack, medians, rounds.length);
+  const timed = timedRounds(rounds);
+  const medians = mediansOf(timed);
+  const slowed = medians === null ? [] : throughput(attack, medians, timed.length);
   // The median outvotes a minority of overloaded rounds.
-  const overloads = played.rounds.flatMap((round) => overloadOf(round) ?? []);
-  const overload = 2 * overloads.length >= rounds.length ? overloads[0] : undefined;
+  const overloads = timedRounds(played.rounds).flatMap((round) => overloadOf(round) ?? []);
+  const overload = 2 * overloads.length >= timed.length ? overloads[0] : undefined;
   const broken = [
     ...new Set(rounds.flatMap((round) => round.broken)),
     ...(overload === undefined ? slowed : []),

@@ -6,7 +6,7 @@ import { throughputChart } from './curve.ts';
 import { describeRoundDetails } from './details.ts';
 import { describeAttackOutcome } from './outcome.ts';
 import { verdictBadge } from './style.ts';
-import { clusterLabel } from './words.ts';
+import { clusterLabel, roundLabel } from './words.ts';
 
 export interface AttackCardData {
   readonly attack: AttackResult['attack'];
@@ -55,9 +55,9 @@ function outcome({ options, result }: AttackCardData['outcomes'][number]): Marku
           ),
         ]),
     ...describeAttackOutcome(result).map((sentence) => element('p', {}, sentence)),
-    ...rounds.map((round, at) =>
+    ...rounds.map((round) =>
       element('details', {}, [
-        element('summary', {}, `round ${at + 1}, seed ${round.seed}`),
+        element('summary', {}, `${roundLabel(round, rounds)}, seed ${round.seed}`),
         element(
           'ul',
           {},

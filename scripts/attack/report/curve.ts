@@ -6,7 +6,7 @@ import { SERIES_COLOR_COUNT } from '../../lib/html/style.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { BuildVariant } from '../arguments.ts';
 import type { LinkKind } from '../attack.ts';
-import type { AttackResult, RoundResult } from '../result.ts';
+import { timedRounds, type AttackResult, type RoundResult } from '../result.ts';
 import { clusterLabel } from './words.ts';
 
 export interface VariantResult {
@@ -42,7 +42,7 @@ export function throughputChart(name: string, outcomes: readonly VariantResult[]
   );
   const first = outcomes.find(({ result }) => result.rounds.length > 0)?.result.rounds;
   if (first === undefined || series.every(({ points }) => points.length === 0)) return null;
-  const spans = spansOf(first);
+  const spans = spansOf(timedRounds(first));
   const ends = series.flatMap(({ points }) => points.map(({ x }) => x));
   return lineChart({
     title: `Throughput under ${name}`,
@@ -76,7 +76,7 @@ function seriesOf(
   color: number,
   isBeside: boolean,
 ): readonly ChartSeries[] {
-  const { rounds } = result;
+  const rounds = timedRounds(result.rounds);
   const label = clusterLabel(options, result.links);
   const all = pointsOf(
     rounds.map((round) => ({ round, curve: round.curve })),

@@ -9,6 +9,7 @@ import {
   formatPercent,
   formatRounded,
   formatThroughputChange,
+  roundLabel,
 } from './words.ts';
 
 type Honest = RoundResult['honest'][number];
@@ -17,8 +18,8 @@ export function verboseRoundLines(
   { options }: LabReport,
   { attack, rounds }: AttackResult,
 ): readonly string[] {
-  return rounds.flatMap((round, at) => [
-    `${attack.name}, round ${at + 1}: ${formatRoundCommand(options, attack, round.seed)}\n`,
+  return rounds.flatMap((round) => [
+    `${attack.name}, ${roundLabel(round, rounds)}: ${formatRoundCommand(options, attack, round.seed)}\n`,
     ...[
       ...describeRoundDetails(round),
       ...round.rogue.said.map((line) => `said: ${line}`),
