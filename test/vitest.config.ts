@@ -5,8 +5,8 @@ import { BUILT_FILES, builtSource } from './checks/built-source.ts';
 import { ResultsFileReporter } from './checks/results-file.ts';
 import { WAIT_MS_MAX } from './support/wait.ts';
 
-const resultsFile = process.env['TANGAROA_TEST_RESULTS'];
-const requiredTest = process.env['TANGAROA_REQUIRED_TEST'] ?? '';
+const resultsFile = process.env['TEST_RESULTS'];
+const requiredTest = process.env['TEST_REQUIRED'] ?? '';
 
 export default defineConfig(({ mode }) => ({
   root: fileURLToPath(new URL('..', import.meta.url)),

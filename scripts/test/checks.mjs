@@ -96,7 +96,7 @@ export class Checks {
   async runTests({ name, args, command }) {
     const directory = mkdtempSync(join(tmpdir(), 'tangaroa-test-'));
     const file = join(directory, 'results.json');
-    const env = { TANGAROA_TEST_RESULTS: file };
+    const env = { TEST_RESULTS: file };
     const { status, seconds } = await this.#node(args, { inherit: true, env });
     const { passed, failed, skipped, notRun, files = [] } = readResults(file);
     rmSync(directory, { recursive: true, force: true });

@@ -1,7 +1,7 @@
 /**
  * Does to old clusters what an operator does. They are one year old, or fifty at the full size, which prints the CPU
- * time, peak memory and duration of each process. `TANGAROA_AGE_PERCENT` sets another share of the fifty years, which
- * shows whether costs grow faster than the data. `TANGAROA_AGE_KEEP=DIRECTORY` keeps the clusters there, so that `-t`
+ * time, peak memory and duration of each process. `TEST_AGE_PERCENT` sets another share of the fifty years, which
+ * shows whether costs grow faster than the data. `TEST_AGE_KEEP=DIRECTORY` keeps the clusters there, so that `-t`
  * can repeat a late phase alone.
  *
  * @module-tag long
@@ -41,8 +41,8 @@ const FULL: Age = {
   recentWrites: sized(25_000, 130_000),
 };
 
-const KEEP = process.env['TANGAROA_AGE_KEEP'];
-const PERCENT = Number(process.env['TANGAROA_AGE_PERCENT'] ?? sized(2, 100));
+const KEEP = process.env['TEST_AGE_KEEP'];
+const PERCENT = Number(process.env['TEST_AGE_PERCENT'] ?? sized(2, 100));
 const shrunk = <T extends Partial<Age>>(age: T): T =>
   Object.fromEntries(
     Object.entries(age).map(([name, count]) => [name, Math.ceil((count * PERCENT) / 100)]),

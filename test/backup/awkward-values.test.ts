@@ -72,4 +72,4 @@ async function roundTrip(seed: number): Promise<void> {
 }
 
 for (const seed of valueSeeds(6))
-  test(`a round trip (TANGAROA_VALUE_SEEDS=${seed})`, () => roundTrip(seed));
+  test(`a round trip (TEST_VALUE_SEEDS=${seed})`, () => roundTrip(seed));

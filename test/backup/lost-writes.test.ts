@@ -2,7 +2,7 @@
  * B4: a restore that may lack an acknowledged write of its sources refuses, or says so and names the true cause. Each
  * run draws a history of real nodes, its survivors, and one damage to each kind of record and file.
  *
- * `TANGAROA_RESTORE_MINUTES=15` searches for that long, and prints what the restores did.
+ * `TEST_RESTORE_MINUTES=15` searches for that long, and prints what the restores did.
  *
  * @module-tag long
  */
@@ -17,7 +17,7 @@ import { sized, TEST_SEED } from '../support/size.ts';
 import { BackupFixture, COUNTER_MACHINE, NODE_NAMES } from './backup-fixture.ts';
 import { DAMAGE_TO_EACH_KIND, inflict } from './damages.ts';
 
-const SEARCH_MS = 60_000 * Number(process.env['TANGAROA_RESTORE_MINUTES'] ?? 0);
+const SEARCH_MS = 60_000 * Number(process.env['TEST_RESTORE_MINUTES'] ?? 0);
 
 /** Real nodes do not repeat a history exactly, so a failure is not shrunk. */
 const ONCE = { endOnFailure: true, unbiased: true };

@@ -37,7 +37,7 @@ test('checks that reach the time limit, or come after it, have failed', async ()
 /** Imitates a vitest that writes these results and ends with this status. */
 async function afterTests(results: Results, status: number) {
   const { lines, checks } = checksWithin(60_000);
-  const write = `fs.writeFileSync(process.env.TANGAROA_TEST_RESULTS, ${JSON.stringify(JSON.stringify(results))})`;
+  const write = `fs.writeFileSync(process.env.TEST_RESULTS, ${JSON.stringify(JSON.stringify(results))})`;
   const args = ['-e', `${write}; process.exit(${status})`];
   await checks.part('one', (own) => own.runTests({ name: 'tests', args, command: 'npm test --' }));
   return { lines, count: checks.count };

@@ -6,8 +6,8 @@ import { SEED_RUNS } from '../../scripts/test/parts.mjs';
 /** A check without time runs nothing, and prints the command of each run. */
 async function firstSeed(...variables: readonly string[]): Promise<string> {
   const check = [process.execPath, 'scripts/test.mjs', 'all', '0', '--part', 'seeds'];
-  const { output } = await run('env', ['-u', 'TANGAROA_PROPERTY_SEED', ...variables, ...check]);
-  const seed = /TANGAROA_PROPERTY_SEED=(\d+) npm run check/u.exec(output)![1]!;
+  const { output } = await run('env', ['-u', 'TEST_PROPERTY_SEED', ...variables, ...check]);
+  const seed = /TEST_PROPERTY_SEED=(\d+) npm run check/u.exec(output)![1]!;
   for (const { flags } of SEED_RUNS)
     expect(output).toContain(['npm run sim --', ...flags, `--from=${seed} `].join(' '));
   return seed;
@@ -16,5 +16,5 @@ async function firstSeed(...variables: readonly string[]): Promise<string> {
 test('each check draws new seeds for all modes, and prints how to repeat them', async () => {
   const seed = await firstSeed();
   expect(await firstSeed()).not.toBe(seed);
-  expect(await firstSeed(`TANGAROA_PROPERTY_SEED=${seed}`)).toBe(seed);
+  expect(await firstSeed(`TEST_PROPERTY_SEED=${seed}`)).toBe(seed);
 });

@@ -12,7 +12,7 @@ const SHORT_TESTS = 'test/monitoring/dashboard/real-node.test.ts';
 const BROWSER_TEST = 'a browser shows four nodes on the dashboard';
 
 async function runChecks(extent: 'short' | 'all', files: readonly string[], required = '') {
-  const env = { PATH: '', TANGAROA_REQUIRED_TEST: required };
+  const env = { PATH: '', TEST_REQUIRED: required };
   const args = ['scripts/test.mjs', extent, '4', ...files];
   const { status, output } = await run(process.execPath, args, { env });
   return { status, lines: output.trimEnd().split('\n') };

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import type { TestContext } from 'vitest';
 import { FaultyNameServer } from './name-server.ts';
 
-const IS_INSIDE = 'TANGAROA_TEST_PRIVATE_NETWORK';
+const IS_INSIDE = 'TEST_PRIVATE_NETWORK';
 /** With its own process ids, the namespace takes all its processes with it when it ends. */
 const UNSHARE = ['--map-root-user', '--net', '--mount', '--pid', '--mount-proc', '--kill-child'];
 
@@ -39,7 +39,7 @@ export function inPrivateNetwork(
     // Only the outer runner reports to the results file.
     const env = {
       ...process.env,
-      TANGAROA_TEST_RESULTS: undefined,
+      TEST_RESULTS: undefined,
       NO_COLOR: '1',
       [IS_INSIDE]: '',
     };

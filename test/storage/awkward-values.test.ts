@@ -132,7 +132,7 @@ const CASES = valueSeeds(VALUE_KINDS.length).map(
 );
 
 test.for(CASES)(
-  'a torn write of %s yields no record (TANGAROA_VALUE_SEEDS=%i)',
+  'a torn write of %s yields no record (TEST_VALUE_SEEDS=%i)',
   async ([kind, seed]) => {
     const random = new Random(seed);
     const { before, after } = await writeLog(random, kind);
@@ -158,7 +158,7 @@ test.for(CASES)(
 );
 
 test.for(CASES)(
-  'a zeroed page in %s costs only entries (TANGAROA_VALUE_SEEDS=%i)',
+  'a zeroed page in %s costs only entries (TEST_VALUE_SEEDS=%i)',
   async ([kind, seed]) => {
     const random = new Random(seed);
     const { before, after, last } = await writeLog(random, kind);

@@ -1,7 +1,7 @@
 /**
  * D6, D8: a damaged or full disk never gets worse by what the node does. Each seed damages files of a real node, and
  * ends its next starts by a kill or a full disk. The start after that must end like one without these faults, and lose
- * nothing that the damage has spared. `TANGAROA_DISK_SEEDS=300` runs more seeds.
+ * nothing that the damage has spared. `TEST_DISK_SEEDS=300` runs more seeds.
  *
  * @module-tag long
  */
@@ -22,7 +22,7 @@ import { awkwardValue, randomBytes } from '../support/awkward-values.ts';
 import { PRIVATE_MOUNTS, skipWithout, type Skip } from '../support/capabilities.ts';
 import { sized } from '../support/size.ts';
 
-const SEEDS = Number(process.env['TANGAROA_DISK_SEEDS'] ?? sized(12, 30));
+const SEEDS = Number(process.env['TEST_DISK_SEEDS'] ?? sized(12, 30));
 const FAULTY_START = fileURLToPath(
   new URL('../fixtures/storage/faulty-start.mjs', import.meta.url),
 );

@@ -16,9 +16,9 @@ const WORDS =
     ' ',
   );
 
-/** The seeds of a test. `TANGAROA_VALUE_SEEDS=100-900` selects others. */
+/** The seeds of a test. `TEST_VALUE_SEEDS=100-900` selects others. */
 export function valueSeeds(count: number): readonly number[] {
-  const range = process.env['TANGAROA_VALUE_SEEDS'] ?? `1-${count}`;
+  const range = process.env['TEST_VALUE_SEEDS'] ?? `1-${count}`;
   const [first = 1, last = first] = range.split('-').map(Number);
   return Array.from({ length: last - first + 1 }, (_, at) => first + at);
 }

@@ -2,10 +2,10 @@
 import process from 'node:process';
 import { Random } from '../../src/base/random.ts';
 
-export const IS_FULL_SIZE: boolean = process.env['TANGAROA_FULL_SIZE'] === '1';
+export const IS_FULL_SIZE: boolean = process.env['TEST_FULL_SIZE'] === '1';
 
 /** In `npm test` the seed is fixed, so that a new failure comes from a change of the code. `npm run check` draws one. */
-export const TEST_SEED: number = Number(process.env['TANGAROA_PROPERTY_SEED'] ?? 20_261);
+export const TEST_SEED: number = Number(process.env['TEST_PROPERTY_SEED'] ?? 20_261);
 
 export function sized<T>(usual: T, full: T): T {
   return IS_FULL_SIZE ? full : usual;

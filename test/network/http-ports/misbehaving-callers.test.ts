@@ -175,7 +175,7 @@ async function checkPorts(numRuns: number): Promise<void> {
   // A leak would fail all later runs, so counterexamples are not shrunk.
   await fc.assert(property, { numRuns, endOnFailure: true }).catch((cause: unknown) => {
     const command = 'npx vitest run -c test/vitest.config.ts misbehaving-callers';
-    throw new Error(`replay with: TANGAROA_PROPERTY_SEED=${TEST_SEED} ${command}`, { cause });
+    throw new Error(`replay with: TEST_PROPERTY_SEED=${TEST_SEED} ${command}`, { cause });
   });
 }
 
