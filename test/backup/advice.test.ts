@@ -26,7 +26,7 @@ type Starts = Readonly<Record<string, Partial<NodeOptions>>>;
 const LOSS_NAMED: Readonly<Record<Protection, RegExp>> = {
   tls: /get no certificates: the new cluster has no TLS/u,
   sealing: /gets no sealing key for acme\//u,
-  removal: /thief is removed|clients that were removed .* work again|this key was removed earlier/u,
+  removal: /clients that were removed .* work again/u,
   standby: /the new cluster has no standbys/u,
 };
 
@@ -71,7 +71,8 @@ async function certify(stage: ProtectedCluster): Promise<void> {
 
 async function repeatChanges(stage: ProtectedCluster): Promise<void> {
   await stage.startAll();
-  await stage.do('client', 'remove', 'thief');
+  if ((await stage.do('client', 'list')).includes('thief'))
+    await stage.do('client', 'remove', 'thief');
   expectAdvice(stage, `Let ${STANDBY} join again: tangaroa member add --standby`);
   await stage.addStandby();
 }
@@ -136,7 +137,7 @@ const KEY_VALUE_ROWS: readonly Row[] = [
     name: "restore has the log's copy in --cluster, and all its warnings are followed",
     follow: async (stage) => {
       stage.cluster = 'log';
-      await restoreFrom(stage, 'log', '--key', stage.path('old/clients/admin.key'));
+      await restoreFrom(stage, 'log', '--allow-loss', '--key', stage.path('old/clients/admin.key'));
       for (const advice of Object.values(LOSS_NAMED)) expectAdvice(stage, advice);
       copy(stage, 'old', 'new', 'clients', 'sealing', 'ca.pem', 'ca.key');
       await certify(stage);
@@ -163,12 +164,14 @@ const KEY_VALUE_ROWS: readonly Row[] = [
   },
   {
     name: 'the only survivor was cut off while its epoch ended',
-    loses: ['removal', 'standby'],
+    loses: ['standby'],
     follow: async (stage) => {
       await stage.addStaleEntry();
       await stage.fail(13, 'audit', stage.path('log'));
       expectAdvice(stage, 'restore without --request leaves these entries out');
-      await restoreFrom(stage, 'log');
+      await stage.fail(3, 'restore', stage.path('log'), '--to', stage.path('new'));
+      expectAdvice(stage, 'pass --allow-loss');
+      await restoreFrom(stage, 'log', '--allow-loss');
     },
   },
   {
@@ -179,7 +182,7 @@ const KEY_VALUE_ROWS: readonly Row[] = [
         .mockImplementation((text) => void (stage.said += `${String(text)}\n`));
       await restore([stage.path('backup')], { cluster: stage.path('old'), to: stage.path('new') });
       useRestored(stage);
-      expectAdvice(stage, 'client thief is removed');
+      expectAdvice(stage, 'were revoked after the source: thief');
       await certify(stage);
       await repeatChanges(stage);
     },
@@ -199,7 +202,7 @@ const KEY_VALUE_ROWS: readonly Row[] = [
   },
   {
     name: 'ca.key is out of reach, so the nodes get their certificates after the restore',
-    loses: ['removal', 'standby'],
+    loses: ['standby'],
     follow: async (stage) => {
       renameSync(stage.path('old/ca.key'), stage.path('ca.key'));
       await stage.fail(8, 'restore', stage.path('backup'), '--to', stage.path('new'));
@@ -229,14 +232,6 @@ const KEY_VALUE_ROWS: readonly Row[] = [
       copy(stage, 'old', 'program', 'sealing', 'writer.answer');
       expect((await stage.run('join', home, '--from', from)).err).toBe('');
       stage.cluster = 'program';
-    },
-  },
-  {
-    name: 'a removed key is added again, with --json',
-    loses: ['removal'],
-    follow: async (stage) => {
-      await stage.startAll();
-      await stage.do('client', 'add', '--role=writer', 'thief', '--json');
     },
   },
   { name: 'a standby has lost its disk', follow: (stage) => loseDisk(stage, STANDBY, '--standby') },

@@ -1,5 +1,5 @@
 /**
- * B4: a restore that may lack an acknowledged write of its sources refuses, or says so and names the true cause. Each
+ * B4: a restore that may lack an acknowledged write of its sources refuses. If the loss is allowed, it names the true cause. Each
  * run draws a history of real nodes, its survivors, and one damage to each kind of record and file.
  *
  * `TEST_RESTORE_MINUTES=15` searches for that long, and prints what the restores did.
@@ -110,12 +110,21 @@ async function restoreFrom(
   stage: BackupFixture,
   folder: string,
   history: History,
+  allowLoss = false,
 ): Promise<RestoreResult> {
   const [sources, to] = [history.survivors.map((id) => stage.path(folder, id)), stage.path('new')];
   rmSync(to, { recursive: true, force: true });
   const lines: string[] = [];
   if (history.restorer === 'command') {
-    const { code, err } = await stage.run('restore', ...sources, '--to', to, '--key', 'admin');
+    const { code, err } = await stage.run(
+      'restore',
+      ...sources,
+      '--to',
+      to,
+      '--key',
+      'admin',
+      ...(allowLoss ? ['--allow-loss'] : []),
+    );
     if (code !== 0) return { state: null, lines: [err] };
     lines.push(...err.split('\n').map((line) => line.replace(/^warning: /u, '')));
   } else {
@@ -123,7 +132,7 @@ async function restoreFrom(
       lines.push(String(text));
     });
     try {
-      await restore(sources, { ...machineOf(history), to, cluster: stage.path('old') });
+      await restore(sources, { ...machineOf(history), to, cluster: stage.path('old'), allowLoss });
     } catch (error) {
       return { state: null, lines: [String(error)] };
     }
@@ -163,7 +172,7 @@ test(
         for (const id of survivors)
           copyAsTheManualSays(stage.path('left', id), stage.path('copied', id));
 
-        const intact = await restoreFrom(stage, 'left', history);
+        const intact = await restoreFrom(stage, 'left', history, survivors.length === 1);
         expect(intact.state, intact.lines.join('\n')).not.toBeNull();
         const held = acknowledged.filter((key) => intact.state!.includes(key));
         if (survivors.length > 1) {
@@ -177,8 +186,12 @@ test(
           rmSync(stage.path('damaged'), { recursive: true, force: true });
           cpSync(stage.path('copied'), stage.path('damaged'), { recursive: true });
           if (!(await inflict(stage.path('damaged', victim), damage))) continue;
-          const result = await restoreFrom(stage, 'damaged', history);
-          const verdict = judge(result, held, victim);
+          const first = await restoreFrom(stage, 'damaged', history);
+          const isRefused = first.state === null && first.lines.join().includes('--allow-loss');
+          const result = isRefused ? await restoreFrom(stage, 'damaged', history, true) : first;
+          const judged = judge(result, held, victim);
+          const isUnasked = judged === 'reports a loss' && !isRefused;
+          const verdict = isUnasked ? 'WRONG: loses writes by default' : judged;
           count(`${damage.kind}: ${verdict}`);
           if (verdict.startsWith('WRONG'))
             wrong.push(`${verdict}: ${JSON.stringify(damage)}\n${result.lines.join('\n')}`);

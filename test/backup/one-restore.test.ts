@@ -21,7 +21,7 @@ afterAll(() => original[Symbol.asyncDispose]());
 const NO_CERTIFICATES = 'the new nodes get no certificates';
 const ALWAYS = ['has no standbys', 'does not replace voters automatically'];
 const ONE_LOG = ['may lack acknowledged writes', 'node2, node3 and node4 are a quorum'];
-const READMITTED = 'client thief is removed';
+const LEFT_OUT = 'were revoked after the source: thief';
 
 interface Scene {
   readonly name: string;
@@ -32,20 +32,20 @@ interface Scene {
 }
 
 const SCENES: readonly Scene[] = [
-  { name: 'a backup', sources: ['backup'], warnings: [...ALWAYS, READMITTED] },
+  { name: 'a backup', sources: ['backup'], warnings: [...ALWAYS, LEFT_OUT] },
   { name: 'two current logs', sources: ['hosts/node1', 'hosts/node2'], warnings: ALWAYS },
-  { name: 'one old log', sources: ['log'], warnings: [...ONE_LOG, ...ALWAYS, READMITTED] },
+  { name: 'one old log', sources: ['log'], warnings: [...ONE_LOG, ...ALWAYS, LEFT_OUT] },
   {
     name: 'a log that passes the end of its epoch',
     sources: ['log'],
     prepare: (stage) => stage.addStaleEntry(),
-    warnings: ['their epoch had already ended', ...ONE_LOG, ...ALWAYS, READMITTED],
+    warnings: ['their epoch had already ended', ...ONE_LOG, ...ALWAYS, LEFT_OUT],
   },
   {
     name: 'a backup, without sealing keys',
     sources: ['backup'],
     prepare: (stage) => rmSync(stage.path('old/sealing'), { recursive: true }),
-    warnings: [...ALWAYS, READMITTED, 'no sealing key for acme/'],
+    warnings: [...ALWAYS, LEFT_OUT, 'no sealing key for acme/'],
   },
   {
     name: "a backup, with only an administrator's key and the genesis",
@@ -73,6 +73,7 @@ const SCENES: readonly Scene[] = [
 test.for(SCENES)('B3: the warnings for $name', async ({ sources, prepare, warnings }) => {
   await using prepared = original.copy();
   await prepare?.(prepared);
+  const allowLoss = sources.includes('log');
   /** Each restore gets its own copy, because it retires the sources. */
   const warningsOf = async (
     work: (stage: ProtectedCluster, paths: readonly string[]) => Promise<readonly string[]>,
@@ -92,6 +93,7 @@ test.for(SCENES)('B3: the warnings for $name', async ({ sources, prepare, warnin
         '--to',
         stage.path('new'),
         ...flags,
+        ...(allowLoss ? ['--allow-loss'] : []),
       );
       expect(code, err).toBe(0);
       if (!flags.includes('--json')) return err.match(/^warning: .*/gmu) ?? [];
@@ -105,7 +107,7 @@ test.for(SCENES)('B3: the warnings for $name', async ({ sources, prepare, warnin
 
   const ofLibrary = await warningsOf(async (stage, paths) => {
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-    await restore(paths, { cluster: stage.path('old'), to: stage.path('new') });
+    await restore(paths, { cluster: stage.path('old'), to: stage.path('new'), allowLoss });
     return warn.mock.calls.map(([text]) => String(text));
   });
   // The library issues no certificates, even if it has ca.key.
@@ -190,7 +192,10 @@ test('B2: audit and restore --request refuse a log that passes the end of its ep
   cpSync(stage.path('old/epochs.json'), stage.path('log/epochs.json'));
   const alone = ['--cluster', stage.path('lost'), '--to', stage.path('new'), '--dry-run'];
   const { code, err } = await stage.run('restore', stage.path('log'), ...alone);
-  expect([code, err]).toEqual([0, expect.stringMatching(/already ended.*thief is removed/su)]);
+  expect([code, err]).toEqual([
+    0,
+    expect.stringMatching(/already ended.*after the source: thief/su),
+  ]);
 });
 
 test("B3: a directory without a signer's key may have missed a removal, and the restore says so", async () => {

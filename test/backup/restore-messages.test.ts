@@ -3,9 +3,10 @@
  *
  * @module-tag long
  */
-import { appendFileSync, chmodSync, cpSync, renameSync, writeFileSync } from 'node:fs';
+import { appendFileSync, chmodSync, cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { restore } from '../../src/library/index.ts';
+import { readGenesis } from '../../src/storage/data-directory.ts';
 import { BackupFixture, COUNTER_MACHINE, freeAddressFlags } from './backup-fixture.ts';
 
 const NODE = ['node1'];
@@ -25,7 +26,7 @@ async function joinRestore(stage: BackupFixture): Promise<readonly string[]> {
   return ['--to', directory, '--request', file];
 }
 
-test('B4: outdated logs get a warning, even if the later changes cancel out', async () => {
+test('B4: outdated logs are refused, even if the later changes cancel out', async () => {
   const OUTDATED = /may lack acknowledged writes: these logs are out of date/u;
   await using stage = await BackupFixture.make(1);
   await stage.start('old', NODE);
@@ -52,7 +53,9 @@ test('B4: outdated logs get a warning, even if the later changes cancel out', as
   expect((await warningsOf(stage, 'copy', ...lost)).join()).toMatch(OUTDATED);
 
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await restore([stage.path('copy')], { cluster: stage.path('old'), to: stage.path('new') });
+  const options = { cluster: stage.path('old'), to: stage.path('new') };
+  await expect(restore([stage.path('copy')], options)).rejects.toThrow(OUTDATED);
+  await restore([stage.path('copy')], { ...options, allowLoss: true });
   expect(warn.mock.calls).toEqual([
     [expect.stringMatching(OUTDATED), { code: 'TANGAROA_RESTORED_LOG' }],
   ]);
@@ -77,13 +80,17 @@ test("G3: a signer's file counts only if it has the key that the source lists", 
   await stage.do('client', 'replace', 'second', request, '--output', change, '--key=admin');
   await stage.do('change', 'sign', change, '--key=second');
   await stage.do('change', 'submit', change, '--key=admin');
-  expect((await warningsOf(stage, 'kv')).join()).not.toContain('must sign');
+  const dryRun = ['restore', stage.path('kv'), '--to', stage.path('new'), '--dry-run'];
+  expect(await stage.fail(3, ...dryRun)).toMatch(
+    /1 of the 2 administrators.*--client NAME:admin.*--administrators 1.*without epochs\.json/u,
+  );
+  for (const flag of ['--client=second:admin', '--administrators=1'])
+    expect((await warningsOf(stage, 'kv', flag)).join()).not.toContain('must sign');
   renameSync(stage.path('fresh/clients/second.key'), stage.path('old/clients/second.key'));
+  expect(await warningsOf(stage, 'kv')).toEqual([]);
+  rmSync(stage.path('old/epochs.json'));
   expect((await warningsOf(stage, 'kv')).join()).toMatch(
     /The file of second does not have the key that the source lists\. .* nobody can ever change/u,
-  );
-  expect((await warningsOf(stage, 'kv', '--client=second:admin')).join()).not.toContain(
-    'must sign',
   );
 });
 
@@ -94,7 +101,9 @@ test("B3: a directory whose signer's key was replaced may have missed later chan
   const request = stage.path('admin.json');
   writeFileSync(request, await stage.do('join', stage.path('fresh'), '--client=admin'));
   await stage.do('client', 'replace', 'admin', request);
-  expect((await warningsOf(stage, 'kv')).join()).toContain('later changes are unknown');
+  expect((await warningsOf(stage, 'kv', '--client=ops:admin')).join()).toContain(
+    'later changes are unknown',
+  );
 });
 
 test('a new cluster without TLS gets a note, which is no warning', async () => {
@@ -132,20 +141,21 @@ test.for([
   }
 });
 
-test('B3: the restore of a backup warns if it tolerates fewer faults, and names the nodes that are left out', async () => {
+test('B3: --address moves a node, and only a flag lets a backup tolerate fewer faults', async () => {
   await using stage = await BackupFixture.make(4);
   await stage.start('old', ['node1', 'node2', 'node3', 'node4']);
   await stage.do('backup', stage.path('kv'), '--key=admin');
   const moved = '--address=node1=node1.example:7101';
-  const { code, err } = await stage.run(
-    'restore',
-    stage.path('kv'),
-    '--to',
-    stage.path('one'),
-    moved,
-  );
-  expect(err).toMatch(/^warning: .*f falls from 1 to 0.*leaves out node2, node3 and node4/mu);
-  expect(code).toBe(0);
+  const command = ['restore', stage.path('kv'), '--to', stage.path('new'), '--json'];
+  expect(await stage.fail(3, ...command, '--address=other=127.0.0.1:1')).toContain('fewer-faults');
+  const { voters: old } = (await readGenesis(stage.path('old/genesis.json'))).document;
+  const taken = `--address=node1=${old[1]!.address}`;
+  expect(await stage.fail(2, ...command, taken)).toContain('have the same address');
+  expect(JSON.parse(await stage.do(...command.with(3, stage.path('moved')), moved))).toMatchObject({
+    voters: old.map(({ id, address }) => ({
+      address: id === 'node1' ? 'node1.example:7101' : address,
+    })),
+  });
   expect(await warningsOf(stage, 'kv', '--nodes=3')).toEqual([
     expect.stringMatching(/f falls from 1 to 0$/u),
   ]);

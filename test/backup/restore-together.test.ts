@@ -119,12 +119,17 @@ test('a backup is not overwritten as the new directory', async () => {
 
 test('no old key is erased before the party could compare the fingerprint', async () => {
   cpSync(stage.path('node1'), at('stopped'), { recursive: true });
-  for (const party of ['node2', 'node3']) await restore(party, [at('stopped')], ...files());
-  expect((await restore('node1', [at('stopped')], ...files())).err).toContain(
-    'That erases the keys',
-  );
+  const refused = await restore('node1', [at('stopped')], ...files());
+  expect(refused).toMatchObject({
+    code: 3,
+    out: '',
+    err: expect.stringContaining('--allow-loss') as string,
+  });
+  const fromLog = (party: string) => restore(party, [at('stopped')], ...files(), '--allow-loss');
+  for (const party of ['node2', 'node3']) await fromLog(party);
+  expect((await fromLog('node1')).err).toContain('That erases the keys');
   expect(existsSync(at('stopped/node.key'))).toBe(true);
-  expect((await restore('node1', [at('stopped')], ...files())).err).toContain('that is a quorum');
+  expect((await fromLog('node1')).err).toContain('that is a quorum');
   expect(existsSync(at('stopped/node.key'))).toBe(false);
 });
 
@@ -142,10 +147,10 @@ test.each([
 
 test('a cluster that tolerates fewer faults needs --allow-faults, and gets the warning of init', async () => {
   const own = [stage.path('node1')];
-  const refused = await restore('node1', own, ...files(['node1']));
+  const refused = await restore('node1', own, ...files(['node1']), '--allow-loss');
   expect(refused.err).toContain('f falls from 1 to 0');
   expect(refused.code).toBe(3);
-  const alone = ['--to', at('alone'), '--address', 'node1=node1.example:7101'];
+  const alone = ['--to', at('alone'), '--address', 'solo=node1.example:7101', '--allow-loss'];
   expect(await stage.fail(3, 'restore', ...own, ...alone)).toContain('the --address of every node');
   expect(existsSync(stage.path('node1/node.key'))).toBe(true);
   const { err } = await fromBackup('node1', ...files(['node1']), '--allow-faults', '0');

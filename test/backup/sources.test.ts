@@ -51,10 +51,27 @@ async function changeMetadata(directory: string, fields: Partial<LogMetadata>): 
 const dryRun = (source: string) => ['restore', source, '--to', stage.path('new'), '--dry-run'];
 const timeOf = (ms: number): string => new Date(ms).toISOString().replace(/\.\d+/u, '');
 
-async function warningsOf(source: string, used: Machine): Promise<readonly string[]> {
+async function warningsOf(
+  source: string,
+  used: Machine,
+  allowLoss = false,
+): Promise<readonly string[]> {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await restore([source], { machine: used, to: `${source}.new`, cluster: stage.path('old') });
+  await restore([source], {
+    machine: used,
+    to: `${source}.new`,
+    cluster: stage.path('old'),
+    allowLoss,
+  });
   return warn.mock.calls.map(([text]) => String(text));
+}
+
+async function expectRefusal(source: string, used: Machine, cause: RegExp): Promise<void> {
+  await expect(warningsOf(source, used)).rejects.toMatchObject({
+    code: 'possible-loss',
+    message: expect.stringMatching(cause) as string,
+  });
+  expect([`${source}/node.key`, `${source}.new`].map(existsSync)).toEqual([true, false]);
 }
 
 test('a backup is called a backup, with its time', async () => {
@@ -67,11 +84,12 @@ test('a backup is called a backup, with its time', async () => {
     });
 });
 
-test('a log is called a log, and the time of entries that its holder has added is not shown', async () => {
+/** Appends an uncertified entry whose time is `aheadMs` ahead of the clock. */
+async function copyWithEntry(aheadMs: number) {
   const copy = copyOfNode();
   await using source = await openRestoreSource([stage.path('old/node1')], stage.path('scratch'));
   const { last, signed, log } = source.recovery!.choice;
-  const timestamp = Date.now() + 1_500;
+  const timestamp = Date.now() + aheadMs;
   const { context } = backupVerifyContextFor([{ ...source, path: copy, machine: '' }]);
   const entries = await readLogEntries(log, 2 as never, log.recovered.committed, context);
   const { content } = entries.find((each) => each.content.kind === 'batch') as Entry;
@@ -81,7 +99,22 @@ test('a log is called a log, and the time of entries that its holder has added i
     const [key, value] = encodeLogRecord({ type: 'entry', entry }, digest);
     await level.put(key, value!);
   }
-  const unsigned = entry.header.index - signed.index;
+  return { copy, signed, timestamp, unsigned: entry.header.index - signed.index };
+}
+
+test('an entry ahead of this clock may be acknowledged, so only allowLoss leaves it out', async () => {
+  const { copy } = await copyWithEntry(3_600_000);
+  const AHEAD = /entries from \d+ on are left out.* ahead of this clock/u;
+  expect(await stage.fail(0, ...dryRun(copy))).toMatch(AHEAD);
+  expect(await stage.fail(3, 'restore', copy, '--to', `${copy}.new`)).toMatch(
+    /ahead of this clock.*correct it.*--allow-loss/u,
+  );
+  await expectRefusal(copy, machine, AHEAD);
+  expect(await warningsOf(copy, machine, true)).toEqual([expect.stringMatching(AHEAD)]);
+});
+
+test('a log is called a log, and the time of entries that its holder has added is not shown', async () => {
+  const { copy, signed, timestamp, unsigned } = await copyWithEntry(1_500);
   for (const command of [dryRun(copy), ['audit', copy]]) {
     const out = await stage.do(...command);
     const [first, second] = out.split('\n');
@@ -125,7 +158,8 @@ test('a log without its write counter may be incomplete', async () => {
     const { code, out, err } = await stage.run(...command);
     expect([code, out + err]).toEqual([0, expect.stringContaining("the file 'promised'")]);
   }
-  expect(await warningsOf(copy, machine)).toContain(
+  await expectRefusal(copy, machine, /may be incomplete/u);
+  expect(await warningsOf(copy, machine, true)).toContain(
     'the new cluster may lack acknowledged writes: the log of node1 may be incomplete',
   );
 });
@@ -139,7 +173,7 @@ async function copyWithoutSnapshot(): Promise<string> {
   return copy;
 }
 
-test('K3: restore() warns if its version of the state machine contradicts a signed checkpoint', async () => {
+test('K3: restore() refuses if its version of the state machine contradicts a signed checkpoint', async () => {
   const stricter: Machine = {
     ...machine,
     apply: (command, context) => {
@@ -148,7 +182,9 @@ test('K3: restore() warns if its version of the state machine contradicts a sign
     },
   };
   expect(await warningsOf(await copyWithoutSnapshot(), machine)).toEqual([]);
-  expect(await warningsOf(await copyWithoutSnapshot(), stricter)).toEqual([
+  const copy = await copyWithoutSnapshot();
+  await expectRefusal(copy, stricter, /differs from the checkpoint.*allowLoss/u);
+  expect(await warningsOf(copy, stricter, true)).toEqual([
     expect.stringContaining('differs from the checkpoint that node1 signed'),
   ]);
 });
@@ -157,6 +193,8 @@ test("a log of a custom state machine without the file 'machine' is not replayed
   const copy = await copyWithoutSnapshot();
   rmSync(path.join(copy, 'machine'));
   await expect(warningsOf(copy, machine)).rejects.toThrow("the file 'machine' is missing");
-  const { err } = await stage.run('restore', copy, '--to', `${copy}.new`);
+  const command = ['restore', copy, '--to', `${copy}.new`];
+  expect(await stage.fail(3, ...command)).toContain('differs from the checkpoint');
+  const err = await stage.fail(0, ...command, '--allow-loss');
   expect(err).toMatch(/^warning: entry \d+ has a command for a custom state machine/mu);
 });

@@ -56,7 +56,7 @@ describe('client', () => {
     expect(await stage.out('client', 'remove', 'shop')).toBe('epoch 3: client shop is removed\n');
     expect(stage.cluster.present.clients.map(({ name }) => name)).toEqual(['alice', 'root']);
     const { err } = await stage.run('client', 'add', '--role=writer', 'shop');
-    expect(err).toContain('this key was removed earlier: if it was stolen, remove shop again');
+    expect(err).toContain('this key is new, because the earlier one was removed');
   });
 
   test('a client with a key from another host asks to join, and learns which files it needs', async () => {

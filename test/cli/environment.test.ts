@@ -2,22 +2,16 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { Option } from 'commander';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { CliCommand } from '../../src/cli/command.ts';
-import { START_FLAGS, VALUE_ENCODING_FLAGS } from '../../src/cli/flags.ts';
-import { parseSpaceLimits } from '../../src/cli/input/values.ts';
-import { fakeEnvironment } from './fake-world.ts';
+import { START_FLAGS } from '../../src/cli/flags.ts';
+import { fakeEnvironment, run } from './fake-world.ts';
 
 /** The flags with which a command runs. */
 async function flagsOf(env: Readonly<Record<string, string>>, ...args: readonly string[]) {
   let found: unknown;
-  const command = new CliCommand(fakeEnvironment({ env }).world, 'test')
-    .flags(
-      ...START_FLAGS,
-      ...VALUE_ENCODING_FLAGS,
-      new Option('--limit <sizes>').argParser(parseSpaceLimits),
-    )
+  const command = new CliCommand(fakeEnvironment({ env }).world, 'start')
+    .flags(...START_FLAGS)
     .run((cli) => {
       found = cli.flags;
       return Promise.resolve();
@@ -64,7 +58,6 @@ test('quotes around a value are removed, and other quotes are kept', async () =>
     TANGAROA_TLS_KEY: key,
     TANGAROA_LISTEN: '"a" and "b"',
     TANGAROA_LOG_LEVEL: '"warn"',
-    TANGAROA_LIMIT: '"8GiB, acme/=2GiB"',
   };
   expect(await flagsOf(env)).toMatchObject({
     admin: '8101',
@@ -73,18 +66,57 @@ test('quotes around a value are removed, and other quotes are kept', async () =>
     tlsKey: key,
     listen: '"a" and "b"',
     logLevel: 'warn',
-    limit: [
-      { prefix: '', bytes: 8 * 1024 ** 3 },
-      { prefix: 'acme/', bytes: 2 * 1024 ** 3 },
-    ],
   });
 });
 
-test('a flag on the command line takes precedence over variables that it excludes', async () => {
-  expect(await flagsOf({ TANGAROA_HEX: '1' }, '--base64')).toMatchObject({ base64: true });
-  expect(await flagsOf({ TANGAROA_HEX: '1' }, '--base64')).not.toHaveProperty('hex');
-  expect(await flagsOf({ TANGAROA_HEX: '1', TANGAROA_BASE64: '0' })).toMatchObject({ hex: true });
-  await expect(flagsOf({ TANGAROA_HEX: '1', TANGAROA_BASE64: '1' })).rejects.toThrow(
-    'TANGAROA_HEX and TANGAROA_BASE64 cannot be used together',
-  );
+test('a flag on the command line wins', async () => {
+  expect(await flagsOf({ TANGAROA_ADMIN: '1' }, '--admin=2')).toMatchObject({ admin: '2' });
+});
+
+/** Runs `NAME=VALUE command` without a cluster. */
+function runWith(line: string) {
+  const [assignment = '', ...args] = line.split(' ');
+  const [name = '', value] = assignment.split('=');
+  return run(args, { env: { [`TANGAROA_${name}`]: value } });
+}
+
+test.each([
+  ['TTL=1h put a b', 'pass --ttl'],
+  ['LOCAL=1 get a', 'pass --local'],
+  ['TO=new export --to=z', 'pass --to'],
+  ['DRY_RUN=1 rm a', 'lists the variables'],
+  ['KEY_FILE=reader put a b', 'lists the variables'],
+  ['PORT=7101 init d', 'pass --port'],
+  ['ALLOW_LOSS=1 restore n1 --to=new', 'pass --allow-loss'],
+  ['MACHINE_VERSION=3 change set --dead-after=5m', 'pass --machine-version'],
+])('%s is refused', async (line, advice) => {
+  const { code, err } = await runWith(line);
+  expect([code, err]).toEqual([2, expect.stringContaining(advice)]);
+  expect(err).toContain(`TANGAROA_${line.split('=')[0]}`);
+});
+
+test.each([
+  'TTL= put a b',
+  'LOCK_TOKEN=7 put a b',
+  'LISTEN=0.0.0.0:7101 put a b',
+  'LOG_LEVEL=loud put a b',
+  'PLAIN=perhaps put a b',
+  'PORT=tcp://127.0.0.1:7101 restore n1 --to=new',
+  'ETCD_SERVICE_PORT_PEERS=2379 gateway',
+  'PORT_7101_TCP_ADDR=127.0.0.1 gateway',
+  'TTL=1h put --help',
+  'TTL=1h explain 6',
+  'TTL=1h completion bash',
+])('%s ignores its variable', async (line) => {
+  expect(await runWith(line)).toEqual(await run(line.split(' ').slice(1)));
+});
+
+test.each(['gateway', 'doctor n1'])('%s only warns of an unknown variable', async (command) => {
+  const { code, err } = await runWith(`TLS_CRET=node.pem ${command}`);
+  expect(err).toMatch(/^warning: environment variable TANGAROA_TLS_CRET is unknown, and ignored/u);
+  expect(code).toBe((await run(command.split(' '))).code);
+});
+
+test('TANGAROA_JSON also applies to errors', async () => {
+  expect(JSON.parse((await runWith('JSON=1 get a')).err)).toHaveProperty('error.code');
 });

@@ -36,6 +36,16 @@ test.each([
   ['join d --client a --client b', 'takes one value'],
   ['join d --client a --address a.example:1', 'cannot be used with'],
   ['client add a --role reader --role writer:a/', 'takes one value'],
+  ['export --prefix ', '--prefix is empty'],
+  ['export --backup kv --from ', '--from is empty'],
+  ['scan --to ', '--to is empty'],
+  ['put a b --cluster ', '--cluster is empty'],
+  ['put a b --key ', '--key is empty'],
+  ['client remove a --output ', '--output is empty'],
+  ['init d --election-timeout 800', 'Write 800ms or 800s'],
+  ['restore kv --to d --clock-drift 61', 'has no unit'],
+  ['change set --heartbeat 100', 'has no unit'],
+  ['member add n5.json --standby --dead-after 5000', 'has no unit'],
   ['export --prefix a/ --prefix b/', 'takes one value'],
   ['change set --sealed  --administrators 2', 'is a variable unset?'],
 ])('%s is refused', async (line, reason) => {
@@ -43,13 +53,12 @@ test.each([
   expect([code, err]).toEqual([2, expect.stringContaining(reason)]);
 });
 
-test('sizes take units, and a variable may name several files', async () => {
-  const { world } = fakeEnvironment({ env: { TANGAROA_REQUEST: 'a.json,b.json' } });
+test('sizes take units', async () => {
+  const { world } = fakeEnvironment({});
   const program = await buildCliParser(world, '1.2.3', 'restore');
   const line = ['restore', 'missing', '--to', 'new', '--capacity', '64MiB'];
   await expect(program.parseAsync(line, { from: 'user' })).rejects.toThrow('missing');
   expect(program.commands[0]?.opts()).toMatchObject({
     capacity: 64 * 2 ** 20,
-    request: ['a.json', 'b.json'],
   });
 });

@@ -7,23 +7,13 @@ import { run } from './fake-world.ts';
 
 const cwd = mkdtempSync(path.join(tmpdir(), 'tangaroa-versions-'));
 afterAll(() => rmSync(cwd, { recursive: true }));
-const env = { TANGAROA_MACHINE_VERSION: '3' };
 
-test('init takes the version from the variable, and does not advise tangaroa start', async () => {
-  const { err } = await run(['init', 'c', '--nodes=1'], { cwd, env });
+test.for([1, 3])('init with version %i does not advise tangaroa start', async (version) => {
+  const flags = ['--nodes=1', `--machine-version=${version}`];
+  const { err } = await run(['init', `c${version}`, ...flags], { cwd });
   expect(err).toContain('start each node with your own program');
-  const genesis = readFileSync(path.join(cwd, 'c/genesis.json'), 'utf8');
-  expect(JSON.parse(genesis)).toMatchObject({ machineVersion: 3 });
-});
-
-test.for([[[]], [['--election-timeout=2s']]])('change set %j refuses it', async ([flags]) => {
-  const { code, err } = await run(['change', 'set', ...flags!], { cwd, env });
-  expect([code, err]).toEqual([2, expect.stringMatching(/TANGAROA_MACHINE_VERSION.*for init/u)]);
-});
-
-test('the flag overrides the variable', async () => {
-  const { err } = await run(['change', 'set', '--machine-version=2', '--cluster=x'], { cwd, env });
-  expect(err).not.toContain('TANGAROA_MACHINE_VERSION');
+  const genesis = readFileSync(path.join(cwd, `c${version}/genesis.json`), 'utf8');
+  expect({ machineVersion: 1, ...JSON.parse(genesis) }).toMatchObject({ machineVersion: version });
 });
 
 test('the etcd service has only version 1', async () => {

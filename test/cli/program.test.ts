@@ -171,18 +171,6 @@ describe('the program', () => {
     expect(bad.err).toContain("environment variable TANGAROA_TIMEOUT is 'soon'");
   });
 
-  test('a command names a variable that is probably misspelt, and none of other commands and programs', async () => {
-    const said = async (env: Readonly<Record<string, string>>) =>
-      (await run(['gateway', '--cluster', 'none'], { env })).err;
-    expect(await said({ TANGAROA_TLS_CRET: 'node.pem' })).toContain(
-      'environment variable TANGAROA_TLS_CRET is unknown, and ignored: is it TANGAROA_TLS_CERT?',
-    );
-    expect(await said({ TANGAROA_PLAINS: '1' })).toContain('is it TANGAROA_PLAIN?');
-    // `TANGAROA_TLS` is a flag of `init`, and Kubernetes sets the others for a service called tangaroa.
-    const others = { TANGAROA_TLS: '1', TANGAROA_PORT: 'tcp://a:1', TANGAROA_SERVICE_HOST: 'a' };
-    expect(await said(others)).toMatch(/^tangaroa: there is no cluster/u);
-  });
-
   test('an invalid genesis document counts as damaged, and the error names the field', async () => {
     writeFileSync(path.join(cwd, 'bad.json'), '{"protocol":"tangaroa"}');
     const { code, err } = await run(['get', 'a', '--cluster', 'bad.json'], { cwd });
@@ -227,10 +215,7 @@ describe('init', () => {
     const args = ['--address', 'h1:1', '--address', 'h2:1', '--address', 'h3:1'];
     const raft = await run(['init', 'r3', '--protocol', 'raft', ...args], { cwd });
     expect(raft.err).toContain(`made a cluster of 3 nodes in r3: 2 of them are a quorum\n${note}`);
-    const five = await run(['init', 'r5', '--nodes', '5', '--json'], {
-      cwd,
-      env: { TANGAROA_PROTOCOL: 'raft' },
-    });
+    const five = await run(['init', 'r5', '--nodes', '5', '--json', '--protocol=raft'], { cwd });
     expect(JSON.parse(five.out)).toMatchObject({ protocol: 'raft' });
     const genesis = readFileSync(path.join(cwd, 'r5/genesis.json'), 'utf8');
     expect(JSON.parse(genesis)).toMatchObject({ protocol: 'raft' });
@@ -368,10 +353,8 @@ describe('keys', () => {
   });
 });
 
-test('restore reads its target from TANGAROA_TO', async () => {
+test('restore needs its target', async () => {
   expect((await run(['restore', 'none'], { cwd })).err).toContain('with --to');
-  const withVariable = await run(['restore', 'none'], { cwd, env: { TANGAROA_TO: 'new' } });
-  expect(withVariable).toEqual(await run(['restore', 'none', '--to', 'new'], { cwd }));
 });
 
 test.each([

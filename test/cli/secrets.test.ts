@@ -150,9 +150,12 @@ describe('the command line', () => {
       }
   });
 
-  test('hides a key in a warning', async () => {
-    const { err } = await run(['scan'], { cwd, env: { TANGAROA_FROM: FILES.client } });
-    expect(err).toContain('TANGAROA_FROM is "[secret key]');
+  test('does not show the value of an unknown variable', async () => {
+    for (const command of ['scan', 'gateway']) {
+      const { err } = await run([command], { cwd, env: { TANGAROA_FROM: FILES.client } });
+      expect(err).toContain('TANGAROA_FROM');
+      expect(leaked(FILES.client, err)).toEqual([]);
+    }
   });
 
   test('does not quote a key file that was given in place of another file', async () => {

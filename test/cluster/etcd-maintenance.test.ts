@@ -54,9 +54,12 @@ test('a node follows the listing of its client', async () => {
     expect(await cluster.run(['client', ...words, '--key=admin'])).toMatchObject({ code: 0 });
   await change('remove', 'node1');
   await expect.poll(() => warningsOf(cluster), PATIENT).toMatch(/ends leases/u);
-  // W27: a reader is enough, because it votes.
+  // W27: a reader is enough, because it votes. The removed key is never listed again.
+  rmSync(path.join(cluster.dataDirectory('node1'), 'clients'), { recursive: true });
   const request = await cluster.run(['join', cluster.dataDirectory('node1'), '--client=node1']);
   writeFileSync(path.join(cluster.cwd, 'node1.json'), request.out);
+  await cluster.end('SIGTERM');
+  await cluster.start();
   await change('add', 'node1.json', '--role=reader');
   await expect.poll(() => warningsOf(cluster), PATIENT).toBe('');
   expect(cluster.log('node1')).not.toContain('etcd-duties-failed');

@@ -115,7 +115,8 @@ test('Q4: seal values asks to be repeated until the cluster refuses plain values
     const { code, err } = await own(`seal values ${prefix}`);
     expect([code, err.includes('warning')]).toEqual([0, false]);
   }
-  expect((await keyless('get acme/a/1')).out).toMatch(/^sealed1:/u);
+  expect(await keyless('get acme/a/1')).toMatchObject({ code: 7, out: '' });
+  expect((await keyless('scan --prefix acme/a/1')).out).toMatch(/\tsealed1:/u);
 });
 
 test('seal new does not wait for a cluster that is down', async () => {

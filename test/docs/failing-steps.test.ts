@@ -74,7 +74,6 @@ const RECIPES: readonly Recipe[] = [
   { page: 'docs/operations.md', words: 'tangaroa.lost', failing: ['systemctl stop', 'mkdir'], guarded: ['changed var/lib/tangaroa/state/CURRENT'] },
   { page: 'docs/operations.md', words: 'rm -r n4-client', failing: ['install', '--from'], guarded: ['systemctl restart', 'changed n4-client/clients/n4.key'] },
   { page: 'docs/operations.md', words: 'member add n7', failing: ['member add'], guarded: ['client add'] },
-  { page: 'docs/operations.md', words: 'member remove', failing: ['member remove'], guarded: ['client remove'] },
   { page: 'docs/etcd.md', words: 'client add app', failing: ['client add', 'tangaroa join'], guarded: ['scp'] },
   { page: 'docs/etcd.md', words: 'nodes.pem', failing: ['ssh root@10.0.0.2'], guarded: ['scp nodes.pem'] },
   { page: 'docs/tls.md', words: '--encrypted yes', failing: ['change set'], guarded: ['scp'] },

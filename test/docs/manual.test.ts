@@ -461,7 +461,7 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     const stored = (): Promise<string> =>
       isEtcd
         ? listWithoutKey()
-        : operator.typeOn(PROGRAMS, 'tangaroa get acme/secret --cluster keyless || true');
+        : operator.typeOn(PROGRAMS, 'tangaroa scan --prefix acme/secret --cluster keyless || true');
     const sealingKey = async (): Promise<string> => /sealed1:\w+/u.exec(await stored())![0];
     await operator.typeOn(PROGRAMS, 'cp -a kv keyless');
     await ask('cp -a "$TANGAROA_CLUSTER" keyless');

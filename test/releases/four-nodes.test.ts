@@ -37,6 +37,8 @@ async function restore(cluster: RealCluster, source: string, old: string, flags:
     `--cluster=${old}`,
     `--address=solo=127.0.0.1:${port}`,
     '--allow-faults=0',
+    // One log of four.
+    '--allow-loss',
     '--administrators=1',
     '--client=owner:admin',
   ]);
