@@ -1,5 +1,5 @@
 /** The workloads: the operations that clients send to a cluster, and how many at once. */
-import { pluralize } from '../src/cli/output/text.ts';
+import { pluralize } from '../src/base/text.ts';
 import type {
   KeyDistribution,
   Workload,

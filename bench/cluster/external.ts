@@ -5,10 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pluralize } from '../../src/base/text.ts';
 import { toHex } from '../../src/base/bytes.ts';
 import { limits } from '../../src/base/limits.ts';
 import { mayAccess, prefixInterval } from '../../src/base/role.ts';
-import { pluralize } from '../../src/cli/output/text.ts';
 import {
   openClient,
   readCluster,

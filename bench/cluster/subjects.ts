@@ -1,5 +1,5 @@
 /** The subjects that can be measured, by name: `tangaroa:4`, `raft:3`, `etcd:3`. */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import { faultsTolerated } from '../../src/consensus/model/quorum.ts';
 import type { BenchSubject, SubjectInfo } from '../contract.ts';
 import { commitOf } from '../../scripts/lib/host/info.ts';

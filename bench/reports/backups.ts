@@ -1,5 +1,5 @@
 /** How much a backup slows writers down, and how long it takes to make one, and to restore a cluster from it. */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import { parseSubject } from '../cluster/subjects.ts';
 import { median } from '../../scripts/lib/figures/statistics.ts';
 import { lineChart } from '../../scripts/lib/html/line-chart.ts';

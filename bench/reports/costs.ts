@@ -1,5 +1,5 @@
 /** Whether the CPU time and the memory of each command and query grow like what its client is charged (L2). */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import { messageOf } from '../../scripts/lib/flags.ts';
 import { lineChart } from '../../scripts/lib/html/line-chart.ts';
 import { formatFactor, formatNumber } from '../../scripts/lib/text/format.ts';

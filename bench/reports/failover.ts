@@ -1,5 +1,5 @@
 /** Measures how long writes stop when the leader is killed or hangs, and how many remain when it is throttled. */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import type { BenchOptions } from '../arguments.ts';
 import { refuseSystems } from '../cluster/subjects.ts';
 import { pairedRatio } from '../../scripts/lib/figures/ratio.ts';

@@ -1,5 +1,5 @@
 /** The CPU time of the costliest frames that each kind of sender can make, and of its longest turn (L2). */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import { messageOf } from '../../scripts/lib/flags.ts';
 import { formatNumber } from '../../scripts/lib/text/format.ts';
 import type { TextTable } from '../../scripts/lib/text/table.ts';

@@ -1,5 +1,5 @@
 /** The cost of tolerating traitors: compares Tangaroa with plain Raft, with everything else equal. */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import type { BenchOptions } from '../arguments.ts';
 import { systemOf, toleratedFaults } from '../cluster/subjects.ts';
 import type { Workload } from '../contract.ts';

@@ -1,6 +1,6 @@
 /** Several kinds of load on one subject. */
 import { basename } from 'node:path';
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import type { BenchOptions } from '../arguments.ts';
 import type { Workload } from '../contract.ts';
 import { readDataFile } from '../load/data-file.ts';

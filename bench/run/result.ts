@@ -1,5 +1,5 @@
 /** The result of a run, which the table, the page and later comparisons are made from. */
-import { pluralize } from '../../src/cli/output/text.ts';
+import { pluralize } from '../../src/base/text.ts';
 import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRow, RoundTiming, SubjectInfo, Workload } from '../contract.ts';
 import type { CostGrowth } from '../costs/growth.ts';

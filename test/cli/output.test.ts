@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
-import { formatAge, groupDigits } from '../../src/base/text.ts';
+import { formatAge, groupDigits, pluralize } from '../../src/base/text.ts';
 import { WarningQueue } from '../../src/cli/output/warnings.ts';
 import { ChangeProgressPrinter } from '../../src/cli/output/change-progress.ts';
 import { displayBytes, toJson } from '../../src/cli/output/encode.ts';
-import { pluralize, perSecondRate } from '../../src/cli/output/text.ts';
+import { perSecondRate } from '../../src/cli/output/text.ts';
 import { RecordProgressBar } from '../../src/cli/output/progress.ts';
 import { plainStyle, chooseTextStyler, visibleLength } from '../../src/cli/output/style.ts';
 import { formatTable, leftAlignedColumn, rightAlignedColumn } from '../../src/cli/output/table.ts';

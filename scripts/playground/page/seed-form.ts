@@ -1,4 +1,5 @@
 /** The form in which the user enters a simulator seed to watch, and the panel that reports that run's result. */
+import { pluralize } from '../../../src/base/text.ts';
 import { htmlElement } from '../../../src/monitoring/dashboard/elements.ts';
 import { SimFailure, type SimRunResult } from '../../sim/simulator/run.ts';
 import type { RecordedSeedRun } from '../run/seed-run.ts';
@@ -78,6 +79,6 @@ function outcomeText(
   return htmlElement(
     'p',
     { id: 'outcome' },
-    `${name} answered ${answered} requests in ${terms} terms. ${replay} prints the same: steps ${steps}, schedule ${schedule}.`,
+    `${name} answered ${pluralize(answered, 'request')} in ${pluralize(terms, 'term')}. ${replay} prints the same: steps ${steps}, schedule ${schedule}.`,
   );
 }

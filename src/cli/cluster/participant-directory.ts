@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
+import { pluralize } from '../../base/text.ts';
 import { equalBytes, shortHex } from '../../base/bytes.ts';
 import { nextVotingKey } from '../../consensus/model/change.ts';
 import type { EpochProof } from '../../consensus/model/certificate.ts';
@@ -37,7 +38,7 @@ import { configurationJson } from '../output/configuration.ts';
 import type { JsonObject } from '../output/encode.ts';
 import type { TextStyler } from '../output/style.ts';
 import { leftAlignedColumn, formatItemTable, type ColumnWithFormatter } from '../output/table.ts';
-import { pluralize, joinLines } from '../output/text.ts';
+import { joinLines } from '../output/text.ts';
 import { GENESIS_FILE, loadGenesis } from './files.ts';
 import { describeClusterIn } from './source-cluster.ts';
 

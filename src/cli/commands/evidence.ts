@@ -1,4 +1,5 @@
 /** `tangaroa evidence list|show|export|verify|watch`. */
+import { pluralize } from '../../base/text.ts';
 import { shortHex } from '../../base/bytes.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { EvidenceVerdict } from '../../client/admin/evidence-proof.ts';
@@ -35,7 +36,7 @@ import {
   evidenceSummaryJson,
 } from '../output/evidence.ts';
 import { EvidenceWatchFormatter } from '../output/evidence-watch.ts';
-import { pluralize, formatFields, joinLines, printResult, verifiedLabel } from '../output/text.ts';
+import { formatFields, joinLines, printResult, verifiedLabel } from '../output/text.ts';
 import { repeatUntilAborted } from '../stop.ts';
 
 const WATCH_MS = 1_000;

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument } from 'commander';
 import { DEFAULT_INVOCATION, type Invocation } from '../../base/hint.ts';
-import { groupDigits } from '../../base/text.ts';
+import { groupDigits, pluralize } from '../../base/text.ts';
 import { progressOfJoiningNodes } from '../../client/admin/joining.ts';
 import { diagnoseBacklog } from '../../health/backlog.ts';
 import type { ClusterDiagnosis } from '../../health/diagnosis.ts';
@@ -28,7 +28,7 @@ import { fetchClusterStatus } from '../cluster/status.ts';
 import { STATUS_QUERY_FLAGS, durationFlag, type ClientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { describeJoiningNode } from '../output/change-progress.ts';
-import { pluralize, joinLines, printResult } from '../output/text.ts';
+import { joinLines, printResult } from '../output/text.ts';
 
 const OBSERVE_MS = 1_000;
 

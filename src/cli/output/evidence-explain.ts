@@ -3,7 +3,7 @@
  * index, and the rules that forbid signing both.
  */
 import { toHex, shortHex } from '../../base/bytes.ts';
-import { groupDigits } from '../../base/text.ts';
+import { groupDigits, pluralize } from '../../base/text.ts';
 import type { HeldEvidence } from '../../client/admin/evidence.ts';
 import type { ProvenEvidence } from '../../client/admin/evidence-proof.ts';
 import { hashHeader, type EntryHeader } from '../../consensus/model/header.ts';
@@ -12,7 +12,7 @@ import type { ConflictingStatement } from '../../consensus/model/equivocation.ts
 import type { Position } from '../../consensus/model/position.ts';
 import { EVIDENCE_KIND_NAMES, describeEquivocation } from '../../health/evidence.ts';
 import { nativeDigest } from '../../platform/native-crypto.ts';
-import { pluralize, joinLines, wrapText } from './text.ts';
+import { joinLines, wrapText } from './text.ts';
 import type { TextStyler } from './style.ts';
 import { formatTable, leftAlignedColumn, rightAlignedColumn } from './table.ts';
 

@@ -50,10 +50,6 @@ export function perSecondRate(count: number, ms: number): number {
   return ms <= 0 ? 0 : Math.round((count * 1000) / ms);
 }
 
-export function pluralize(count: number, noun: string): string {
-  return `${groupDigits(count)} ${noun}${count === 1 ? '' : 's'}`;
-}
-
 /** The word before something that was verified. */
 export function verifiedLabel({ style }: CliContext['out']): string {
   return style('green', 'verified');

@@ -2,7 +2,7 @@
  * A vertical cursor across all plots, which the pointer or the arrow keys move. It shows the values of the sample under
  * it.
  */
-import { groupDigits } from '../../base/text.ts';
+import { groupDigits, pluralize } from '../../base/text.ts';
 import type { PerformanceSample } from '../../health/history.ts';
 import { elementById } from './elements.ts';
 import { formatTimeOfDay, positionOnAxis, type TimeAxis } from './time-axis.ts';
@@ -56,5 +56,5 @@ function textOf({ timeMs, commandsPerSecond, medianMs, slowMs }: PerformanceSamp
     medianMs === null || slowMs === null
       ? ''
       : `, median ${groupDigits(medianMs)} ms, p99 ${groupDigits(slowMs)} ms`;
-  return `${formatTimeOfDay(timeMs)}: ${groupDigits(commandsPerSecond)} commands${took}`;
+  return `${formatTimeOfDay(timeMs)}: ${pluralize(commandsPerSecond, 'command')}${took}`;
 }
