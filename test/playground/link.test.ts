@@ -39,7 +39,7 @@ const action: fc.Arbitrary<PlaygroundAction> = fc.oneof(
   fc.record({ type: fc.constant('split' as const), nodes: fc.uniqueArray(node, { minLength: 1 }) }),
   fc.constant({ type: 'heal' as const }),
   fc.record({
-    type: fc.constant('lie' as const),
+    type: fc.constantFrom('lie', 'end'),
     node,
     attacks: fc.record({
       raft: fc.constantFrom(null, 'usurp'),
@@ -57,6 +57,14 @@ test('a link restores its run', () => {
       expect(parsePageRoute(formatPageRoute(place))).toEqual(place);
     }),
   );
+});
+
+test.for<PageRoute>([
+  { type: 'lesson', name: 'same-lie', step: 3, atMs: 812 },
+  { type: 'run', setup, actions: [], atMs: 812, isPaused: true },
+  { type: 'seed', seed: 3, fixed: NO_PLAN_OVERRIDES, atMs: 812, isPaused: true },
+])('a link to a $type restores its moment', (place) => {
+  expect(parsePageRoute(formatPageRoute(place))).toEqual(place);
 });
 
 test('a value may have several lines', () => {

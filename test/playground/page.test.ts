@@ -64,6 +64,34 @@ async function open(hash: string, script: string): Promise<unknown> {
   return JSON.parse(await visit(browser ?? '', { content, folders: {} }));
 }
 
+/**
+ * Shows the page in a frame of this width, and returns what the script says. There, `$$`, `textsOf` and `button` look
+ * into the frame, `shown` is the time on its clock, and `reload` reloads it.
+ */
+async function openInFrame(width: number, hash: string, script: string): Promise<unknown> {
+  const page = `<iframe src="/site/index.html${hash}" width="${width}" height="768"></iframe>
+    <script type="module">${VISITOR.replace('document.', 'inner().')}
+      const frame = document.querySelector('iframe');
+      const inner = () => frame.contentDocument;
+      const shown = () => textsOf('#clock .time')[0];
+      const reload = async () => {
+        const before = inner();
+        frame.contentWindow.location.reload();
+        await until(() => inner() !== before && $$('.verdict').length > 0);
+      };
+      await until(() => textsOf('.verdict')[0]);
+      say(await (async () => {${script}})());
+    </script>`;
+  const site = { content: { '/index.html': page }, folders: { '/site/': directory } };
+  return JSON.parse(await visit(browser ?? '', site));
+}
+
+/** A link to a paused run with these actions. */
+function linkTo(atMs: number, ...actions: readonly string[]): string {
+  const done = actions.map((action) => `&do=${encodeURIComponent(action)}`);
+  return `#seed=41&nodes=4${done.join('')}&at=${atMs}&paused`;
+}
+
 test('it consists of three files', () => {
   expect(readdirSync(directory).sort()).toEqual(['index.html', 'playground.css', 'playground.js']);
 });
@@ -143,21 +171,11 @@ test.skipIf(browser === null)(
 test.skipIf(browser === null)(
   `at 1366×768, the playback bar does not cover "Make it lie"${why}`,
   async () => {
-    const route = formatPageRoute({
-      type: 'run',
-      setup: { seed: 41, nodes: 4 },
-      actions: [],
-      atMs: 0,
-    });
-    const page = `<iframe src="/site/index.html${route}" width="1366" height="768"></iframe>
-    <script type="module">${VISITOR}
-      const inner = () => document.querySelector('iframe').contentDocument;
-      await until(() => inner().querySelector('.choices input'));
-      const lie = [...inner().querySelectorAll('button')].find((each) => each.textContent === 'Make it lie');
-      say([lie.getBoundingClientRect().bottom, inner().querySelector('#clock').getBoundingClientRect().top]);
-    </script>`;
-    const site = { content: { '/index.html': page }, folders: { '/site/': directory } };
-    const [buttonBottom, barTop] = JSON.parse(await visit(browser ?? '', site)) as [number, number];
+    const [buttonBottom, barTop] = (await openInFrame(
+      1366,
+      linkTo(0),
+      `return [button('Make it lie').getBoundingClientRect().bottom, $$('#clock')[0].getBoundingClientRect().top];`,
+    )) as [number, number];
     expect(buttonBottom).toBeGreaterThan(0);
     expect(buttonBottom).toBeLessThan(barTop);
   },
@@ -204,3 +222,150 @@ test.skipIf(browser === null)(
     expect(said).toEqual([0, 'Ana: <b>=<img src=x>']);
   },
 );
+
+const EQUIVOCATION = ['700 lie n1 double-talk equivocate', '700 write Ana leader x 1'];
+
+test.skipIf(browser === null).for([1366, 360])(
+  `at a width of %i, each cluster shows its whole verdict${why}`,
+  async (width) => {
+    const said = await openInFrame(
+      width,
+      linkTo(2_000, ...EQUIVOCATION),
+      `const visible = $$('.verdict, .tabs .state').filter((each) => each.getClientRects().length > 0);
+      const isCut = (each) => each.scrollWidth > each.clientWidth || each.scrollHeight > each.clientHeight ||
+        each.getBoundingClientRect().right > ${width};
+      const after = { verdicts: textsOf('.verdict'), broken: $$('.verdict.broken').length,
+        visible: visible.length, cut: visible.filter(isCut).length };
+      const slider = $$('#clock input')[0];
+      slider.value = 600;
+      slider.dispatchEvent(new Event('input'));
+      return { ...after, before: textsOf('.verdict b') };`,
+    );
+    expect(said).toEqual({
+      verdicts: [
+        expect.stringMatching(/^Broken: a forged write and logs that differ\. .* x=fake/u),
+        expect.stringMatching(/^Nothing is broken\. n1 was caught .* defence at work/u),
+      ],
+      broken: 1,
+      visible: width === 360 ? 3 : 2,
+      cut: 0,
+      before: ['Nothing is broken.', 'Nothing is broken.'],
+    });
+  },
+);
+
+test.skipIf(browser === null)(
+  `a node's attacks are listed, and each can be ended${why}`,
+  async () => {
+    const said = await openInFrame(
+      1366,
+      linkTo(800, '700 lie n2 yes-man echo', '750 lie n2 - wrong-results'),
+      `const lists = () => [textsOf('.active span'), textsOf('[data-protocol=tangaroa] .traitors li').slice(0, 1),
+      textsOf('[data-protocol=tangaroa] .badge.lie')];
+    const both = lists();
+    button('End').click();
+    await until(() => $$('.active li').length === 1);
+    return [both, lists()];`,
+    );
+    const second = 'n2 runs wrong-results in Tangaroa';
+    expect(said).toEqual([
+      [
+        ['n2 acknowledges entries that it lacks', second],
+        ['n2 lies: echo, wrong-results'],
+        ['2 lies'],
+      ],
+      [[second], ['n2 lies: wrong-results'], ['lies']],
+    ]);
+  },
+);
+
+test.skipIf(browser === null).for([
+  { name: 'a run', hash: linkTo(900, ...EQUIVOCATION), first: '' },
+  { name: 'a seed', hash: '#sim=8&protocol=raft&at=900&paused', first: '' },
+  {
+    name: 'a lesson',
+    hash: '#lesson=same-lie',
+    first: `for (const text of ['Skip', 'Next step', 'Skip', 'Next step', 'Play this']) {
+      (await until(() => button(text))).click();
+      await until(() => !button(text));
+    }`,
+  },
+])(`a reload of $name returns to the same moment${why}`, async ({ hash, first }) => {
+  const [start, before, after] = (await openInFrame(
+    1366,
+    hash,
+    `const moment = () => [shown(), textsOf('#guide h2'), textsOf('.logs')].join();
+    const start = moment();
+    ${first}
+    const began = shown();
+    $$('#clock .forward')[0].click();
+    await until(() => shown() !== began);
+    const at = () => new URLSearchParams(frame.contentWindow.location.hash).get('at');
+    await until(() => (at() / 1000).toFixed(2) + ' s' === shown());
+    const before = moment();
+    await reload();
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    return [start, before, moment()];`,
+  )) as readonly string[];
+  expect(before).not.toBe(start);
+  expect(after).toBe(before);
+});
+
+test.skipIf(browser === null)(
+  `a node that Tangaroa has removed can be selected, and killed in Raft${why}`,
+  async () => {
+    const said = await openInFrame(
+      1366,
+      linkTo(5_000, '600 replace n2 n5'),
+      `const nodes = (protocol) => $$('[data-protocol=' + protocol + '] .node').map((each) => each.dataset.node);
+      const n2 = $$('[data-protocol=raft] [data-node=n2]')[0];
+      n2.dispatchEvent(new Event('click'));
+      const canRemove = button('Remove') !== undefined;
+      button('Kill').click();
+      await until(() => n2.classList.contains('down'));
+      return [nodes('tangaroa'), canRemove];`,
+    );
+    expect(said).toEqual([['n1', 'n3', 'n4', 'n5'], false]);
+  },
+);
+
+test.skipIf(browser === null)(`the keyboard's focus survives each action${why}`, async () => {
+  const said = await openInFrame(
+    360,
+    linkTo(700),
+    `const focused = [];
+    const press = async (control, isDone) => {
+      control.focus();
+      control.click();
+      await until(isDone);
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      const { tagName, textContent } = inner().activeElement;
+      focused.push(tagName === 'BUTTON' ? textContent.slice(0, 11) : tagName);
+    };
+    for (const _ of [1, 2]) $$('#clock .faster')[0].click();
+    await press($$('.choices input')[1], () => !button('Kill').disabled);
+    await press(button('Write'), () => $$('[title=Pause]').length);
+    await press(button('Make it lie'), () => button('End'));
+    await press(button('End'), () => !button('End'));
+    await press(button('Plain Raft'), () => $$('[data-shown=raft]').length);
+    await press(button('Add n5'), () => button('Add n6'));
+    await press(button('Copy a link'), () => button('Close'));
+    await press(button('Close'), () => !button('Close'));
+    frame.contentWindow.location.hash = '#lesson=same-lie';
+    await press(await until(() => button('Skip')), () => button('Next step'));
+    await press(button('Next step'), () => button('Play this'));
+    return focused;`,
+  );
+  expect(said).toEqual([
+    'INPUT',
+    'Write',
+    'Make it lie',
+    'SELECT',
+    'Plain RaftN',
+    'Add n6',
+    'Copy a link',
+    'SELECT',
+    'Next step',
+    'Play this s',
+  ]);
+});

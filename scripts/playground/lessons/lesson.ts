@@ -31,6 +31,9 @@ export interface Lesson {
   readonly steps: readonly LessonStep[];
 }
 
+/** No step of a lesson takes longer. */
+const STEP_MS_MAX = 20_000;
+
 const EMPTY_SCENE: ClusterDiagramState = { nodes: [], clients: [], cut: [], slow: [] };
 
 export function currentDiagramStates(run: PlaygroundRun): DiagramStateByProtocol {
@@ -99,6 +102,10 @@ export class LessonProgress {
   /** Simulates up to `toMs`, or until the step is done. */
   async advance(toMs: number): Promise<void> {
     if (!this.isDone) await this.#run.advance(toMs, () => this.#detectEvents());
+  }
+
+  finishStep(): Promise<void> {
+    return this.advance(this.#run.nowMs + STEP_MS_MAX);
   }
 
   #detectEvents(): boolean {

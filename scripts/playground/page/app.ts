@@ -5,11 +5,13 @@ import { NO_PLAN_OVERRIDES } from '../../sim/simulator/plan.ts';
 import type { SimRunResult, SimFailure } from '../../sim/simulator/run.ts';
 import type { SimRuntime } from '../../sim/simulator/runtime.ts';
 import { formatPageRoute, type PageRoute } from '../run/link.ts';
-import { allNodeNames, type PlaygroundAction } from '../run/setup.ts';
+import type { PlaygroundAction } from '../run/setup.ts';
+import { PageAddress } from './address.ts';
 import { browserSimRuntime } from './browser-runtime.ts';
 import { PlaybackControls } from './playback-controls.ts';
 import { ClusterPanels } from './clusters.ts';
 import { MessageDetailsPanel } from './details.ts';
+import { FocusKeeper } from './focus.ts';
 import { FreePlayForm } from './free-play.ts';
 import { bindKeyboardShortcuts } from './keys.ts';
 import { renderLessonGuide } from './lesson-guide.ts';
@@ -22,8 +24,6 @@ import { SerialJobQueue } from './job-queue.ts';
 
 /** If the user prefers reduced motion, the page shows still pictures at this interval. */
 const STILL_MS = 900;
-/** The "Skip" button simulates at most this much time at once. No step of a lesson takes longer. */
-const SKIP_MS = 20_000;
 
 export class PlaygroundApp {
   readonly #root: HTMLElement;
@@ -49,7 +49,8 @@ export class PlaygroundApp {
    * view, which matters on phones.
    */
   #isWatching = false;
-  #link = '';
+  readonly #address: PageAddress = new PageAddress();
+  readonly #focus: FocusKeeper = new FocusKeeper();
   #waitedMs = 0;
 
   constructor(root: HTMLElement) {
@@ -104,8 +105,7 @@ export class PlaygroundApp {
   }
 
   open(hash: string): void {
-    if (hash === this.#link && hash !== '') return;
-    this.#link = hash;
+    if (!this.#address.opens(hash)) return;
     const { route, fault } = resolvePageRoute(hash);
     this.#enqueue(async () => {
       await this.#show(route);
@@ -114,7 +114,7 @@ export class PlaygroundApp {
   }
 
   async #show(route: PageRoute): Promise<void> {
-    if (route.type === 'run' && route.actions.length > 0)
+    if ((route.atMs ?? 0) > 0)
       this.#guide.replaceChildren(htmlElement('p', {}, 'One moment: replaying this run.'));
     const playback = await openPageRoute(route, this.#runtime);
     this.#route = route;
@@ -123,10 +123,13 @@ export class PlaygroundApp {
     this.#chosen.clear();
     this.#details.clear();
     if (playback.type === 'seed') void playback.seed.outcome.then((ended) => (this.#ended = ended));
-    this.#player.show(playback, route.type === 'run' ? route.atMs : 0);
+    const stepStartMs =
+      playback.type === 'lesson' ? playback.progress.stepStartMs(playback.progress.stepIndex) : 0;
+    this.#player.show(playback, Math.max(route.atMs ?? 0, stepStartMs));
     // Open a lesson paused, so that the user can read the step's text first.
-    this.#player.isPlaying = playback.type !== 'lesson';
-    this.#isWatching = this.#player.isPlaying;
+    this.#player.isPlaying = playback.type !== 'lesson' && route.isPaused !== true;
+    this.#isWatching = playback.type !== 'lesson';
+    this.#address.opened(route, this.#player);
   }
 
   #navigate(route: PageRoute): void {
@@ -138,8 +141,9 @@ export class PlaygroundApp {
 
   #restart(): void {
     const route = this.#route;
-    if (route?.type === 'run') this.#navigate({ ...route, actions: [], atMs: 0 });
-    else if (route?.type === 'lesson') this.#enqueue(() => this.#show(route));
+    if (route?.type === 'run')
+      this.#navigate({ type: 'run', setup: route.setup, actions: [], atMs: 0 });
+    else if (route?.type === 'lesson') this.#navigate({ type: 'lesson', name: route.name });
     else this.#player.seek(0);
   }
 
@@ -188,8 +192,9 @@ export class PlaygroundApp {
 
   #skipToStepEnd(): void {
     const { playback } = this.#player;
+    if (playback.type !== 'lesson') return;
     this.#enqueue(async () => {
-      await playback.advance(playback.nowMs() + SKIP_MS);
+      await playback.progress.finishStep();
       this.#player.seek(playback.nowMs());
     });
   }
@@ -226,22 +231,17 @@ export class PlaygroundApp {
       this.#player.seek(atMs);
       this.#player.isPlaying = true;
       this.#isWatching = true;
-      this.#updateUrl(playback, atMs);
+      this.#updateAddress(true);
     });
   }
 
-  /** Writes the run's setup, actions and time to the URL, so that the URL always reproduces the run. */
-  #updateUrl(playback: PlayableSimulation, atMs: number): void {
-    if (playback.type !== 'run') return;
-    const { setup, actions } = playback.run;
-    this.#route = { type: 'run', setup, actions, atMs };
-    this.#link = formatPageRoute(this.#route);
-    history.replaceState(null, '', this.#link);
+  #updateAddress(isUrgent = false): void {
+    if (this.#route !== null) this.#address.update(this.#route, this.#player, isUrgent);
   }
 
   #copyLink(): void {
-    const { playback, shownMs } = this.#player;
-    this.#updateUrl(playback, Math.round(shownMs));
+    this.#player.isPlaying = false;
+    this.#updateAddress(true);
     // Browsers offer no clipboard API to pages served over plain HTTP from another computer.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     const copied = clipboard?.writeText(location.href) ?? Promise.reject(new Error('no clipboard'));
@@ -278,6 +278,11 @@ export class PlaygroundApp {
 
   #draw(): void {
     if (this.#route === null) return;
+    this.#focus.redraw(() => this.#drawParts());
+    this.#updateAddress();
+  }
+
+  #drawParts(): void {
     const { playback, shownMs, isPlaying } = this.#player;
     this.#clusters.draw(playback.parts(), {
       ms: shownMs,
@@ -289,22 +294,9 @@ export class PlaygroundApp {
     this.#clock.draw();
     this.#details.updateLegend(playback.parts());
     this.#drawGuide(playback);
-    this.#drawForm(playback);
+    if (playback.type === 'run') this.#free.draw(playback.run, shownMs);
     if (this.#isWatching) this.#clusters.reveal(this.#clock.element.getBoundingClientRect().top);
     this.#isWatching = false;
-  }
-
-  #drawForm(playback: PlayableSimulation): void {
-    if (playback.type !== 'run') return;
-    const { shownMs, isAtEnd } = this.#player;
-    const nodes = playback.parts().at(-1)?.recorder.record.sceneAt(shownMs).nodes ?? [];
-    const ids = nodes.map(({ id }) => id);
-    const spare = allNodeNames(playback.run.setup).slice(playback.run.setup.nodes);
-    this.#free.draw(
-      ids,
-      spare.filter((id) => !ids.includes(id)),
-      !isAtEnd,
-    );
   }
 
   /** Redraws the lesson guide only if its content has changed, to keep the user's scroll position and input. */
@@ -319,7 +311,7 @@ export class PlaygroundApp {
       progress?.stepIndex,
       number,
       seen,
-      this.#hasBegun,
+      progress !== null && this.#hasBegun,
       this.#ended !== null,
     ].join(' ');
     if (shown === this.#guideShown) return;

@@ -1,8 +1,9 @@
-/** A cluster on the page: its picture, its logs, and a sentence about its state. */
+/** A cluster on the page: its verdict, its picture, its logs, and what its traitors do. */
 import { htmlElement } from '../../../src/monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { RuleViolation } from '../run/violation-detector.ts';
-import { findLeaderView, findDivergedIndexes, type ClusterDiagramState } from '../run/scene.ts';
+import { findLeaderView } from '../run/scene.ts';
+import { clusterVerdictAt, type ClusterVerdict } from '../run/verdict.ts';
 import { LogTable } from './logs.ts';
 import {
   ClusterDiagram,
@@ -21,11 +22,11 @@ export class ClusterPanel {
   readonly #ring: ClusterDiagram;
   readonly #logs: LogTable = new LogTable();
   readonly #state: HTMLElement = htmlElement('p', { class: 'state' });
-  readonly #violations: HTMLElement = htmlElement('ul', {
-    class: 'broken',
-    'aria-label': 'Broken rules',
+  readonly #verdict: HTMLElement = htmlElement('p', { class: 'verdict', role: 'status' });
+  readonly #traitors: HTMLElement = htmlElement('ul', {
+    class: 'traitors',
+    'aria-label': 'What traitors do',
   });
-  #shown = '';
 
   constructor(protocol: ProtocolName, deps: ClusterDiagramDeps) {
     this.#ring = new ClusterDiagram(`The nodes of ${PROTOCOL_TITLES[protocol]}`, deps);
@@ -33,49 +34,43 @@ export class ClusterPanel {
       'article',
       { class: 'cluster', 'data-protocol': protocol },
       htmlElement('header', {}, htmlElement('h2', {}, PROTOCOL_TITLES[protocol]), this.#state),
+      this.#verdict,
       this.#ring.element,
       this.#logs.element,
-      this.#violations,
+      this.#traitors,
     );
   }
 
-  draw({ recorder }: RecordedCluster, viewState: DiagramViewState): void {
-    const scene = recorder.record.sceneAt(viewState.ms);
+  draw({ protocol, recorder }: RecordedCluster, viewState: DiagramViewState): void {
+    const { record } = recorder;
+    const scene = record.sceneAt(viewState.ms);
     this.#ring.draw(recorder, viewState);
-    this.#logs.draw(scene, recorder.record);
-    this.#drawViolations(recorder.record.violationsAt(viewState.ms));
-    const { leadership, warning, isSplit } = summarizeCluster(scene);
-    const text = warning === null ? leadership : `${leadership} · ${warning}`;
-    if (this.#state.textContent === text) return;
-    this.#state.textContent = text;
-    this.#state.classList.toggle('split', isSplit);
+    this.#logs.draw(scene, record);
+    this.#drawVerdict(clusterVerdictAt(record, protocol, viewState.ms));
+    this.#drawTraitors([
+      ...scene.nodes
+        .filter(({ isLying }) => isLying)
+        .map(({ id, attacks }) => `${id} lies: ${attacks.join(', ')}`),
+      ...record.violationsAt(viewState.ms).map(describeViolation),
+    ]);
+    const leader = findLeaderView(scene);
+    const text = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
+    if (this.#state.textContent !== text) this.#state.textContent = text;
   }
 
-  #drawViolations(violations: readonly RuleViolation[]): void {
-    const texts = violations.map((each) => describeViolation(each));
-    if (this.#shown === texts.join()) return;
-    this.#shown = texts.join();
-    this.#violations.replaceChildren(...texts.map((text) => htmlElement('li', {}, text)));
+  #drawVerdict({ isBroken, headline, sentences }: ClusterVerdict): void {
+    const [title, text] = [`${headline}.`, ` ${sentences.join(' ')}`];
+    if (this.#verdict.textContent === title + text) return;
+    this.#verdict.classList.toggle('broken', isBroken);
+    this.#verdict.replaceChildren(htmlElement('b', {}, title), text);
+  }
+
+  #drawTraitors(lines: readonly string[]): void {
+    if (this.#traitors.textContent === lines.join('')) return;
+    this.#traitors.replaceChildren(...lines.map((line) => htmlElement('li', {}, line)));
   }
 }
 
 export function describeViolation({ node, rule, says }: RuleViolation): string {
-  return `${node} breaks rule ${rule}: ${says}`;
-}
-
-export interface ClusterSummary {
-  readonly leadership: string;
-  /** The most important warning for an operator; null if there is none. */
-  readonly warning: string | null;
-  readonly isSplit: boolean;
-}
-
-export function summarizeCluster(scene: ClusterDiagramState): ClusterSummary {
-  const leader = findLeaderView(scene);
-  const leadership = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
-  const isSplit = findDivergedIndexes(scene).length > 0;
-  const honest = scene.nodes.filter(({ isLying }) => !isLying);
-  const convicted = [...new Set(honest.flatMap((node) => node.convicted))];
-  const proof = convicted.length > 0 ? `proof against ${convicted.join(', ')}` : null;
-  return { leadership, warning: isSplit ? 'the logs have diverged' : proof, isSplit };
+  return `The traitor ${node} breaks rule ${rule}: ${says}`;
 }

@@ -3,7 +3,8 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { htmlElement } from '../../../src/monitoring/dashboard/elements.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import type { RecordedFrame } from '../run/record.ts';
-import { ClusterPanel, summarizeCluster, PROTOCOL_TITLES } from './cluster-panel.ts';
+import { clusterVerdictAt } from '../run/verdict.ts';
+import { ClusterPanel, PROTOCOL_TITLES } from './cluster-panel.ts';
 import type { DiagramViewState } from './cluster-diagram.ts';
 import type { RecordedCluster } from './playback-run.ts';
 
@@ -34,13 +35,13 @@ export class ClusterPanels {
   }
 
   /**
-   * Scrolls the diagrams into view, unless they already lie between the top of the window and the y coordinate
+   * Scrolls the verdicts and diagrams into view, unless they already lie between the top of the window and the y coordinate
    * `bottom`.
    */
   reveal(bottom: number): void {
-    const boxes = [...this.element.querySelectorAll('.cluster > svg')]
+    const boxes = [...this.element.querySelectorAll('.tabs, .verdict, .cluster > svg')]
       .map((picture) => picture.getBoundingClientRect())
-      // Ignore the cluster that is hidden on a narrow screen, which has no height.
+      // What is hidden at this width has no height.
       .filter(({ height }) => height > 0);
     const top = Math.min(...boxes.map((box) => box.top));
     const end = Math.max(...boxes.map((box) => box.bottom));
@@ -86,10 +87,10 @@ class Tabs {
   }
 
   draw(parts: readonly RecordedCluster[], ms: number): void {
-    const states = parts.map(({ protocol, recorder }) => ({
-      protocol,
-      ...summarizeCluster(recorder.record.sceneAt(ms)),
-    }));
+    const states = parts.map(({ protocol, recorder }) => {
+      const { headline, isBroken } = clusterVerdictAt(recorder.record, protocol, ms);
+      return { protocol, headline, isBroken };
+    });
     const text = `${this.#shown} ${JSON.stringify(states)}`;
     if (text === this.#text) return;
     this.#text = text;
@@ -97,13 +98,13 @@ class Tabs {
     // On a narrow screen, the style sheet hides the cluster that this attribute does not name.
     this.element.parentElement?.setAttribute('data-shown', only ?? this.#shown);
     this.element.replaceChildren(
-      ...states.map(({ protocol, leadership, warning, isSplit }) => {
+      ...states.map(({ protocol, headline, isBroken }) => {
         const isShown = `${protocol === (only ?? this.#shown)}`;
         const tab = htmlElement(
           'button',
-          { type: 'button', 'aria-pressed': isShown },
+          { type: 'button', name: protocol, 'aria-pressed': isShown },
           htmlElement('b', {}, PROTOCOL_TITLES[protocol]),
-          htmlElement('span', { class: isSplit ? 'state split' : 'state' }, warning ?? leadership),
+          htmlElement('span', { class: isBroken ? 'state broken' : 'state' }, headline),
         );
         tab.addEventListener('click', () => this.show(protocol));
         return tab;

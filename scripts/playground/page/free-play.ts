@@ -1,7 +1,9 @@
 /** The form in which the user acts on both clusters: stops and attacks nodes, cuts links, and sends client requests. */
 import { htmlElement } from '../../../src/monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import type { PlaygroundAction } from '../run/setup.ts';
+import { attacksAfter } from '../run/active-attacks.ts';
+import type { PlaygroundRun } from '../run/run.ts';
+import { allNodeNames, type PlaygroundAction } from '../run/setup.ts';
 import { ClientRequestForm } from './client-form.ts';
 import { createButton } from './lesson-guide.ts';
 import { AttackForm } from './attack-form.ts';
@@ -88,6 +90,7 @@ export class FreePlayForm {
     this.#lie = new AttackForm({
       lie: (attacks) => this.#act(this.#nodes.map((node) => ({ type: 'lie', node, attacks }))),
       stop: () => this.#act(each('honest')(this.#nodes)),
+      end: ({ node, attacks }) => deps.act({ type: 'end', node, attacks }),
     });
     this.#client = new ClientRequestForm({ act: deps.act });
     const heal = createButton('Restore all links', '', () => deps.act({ type: 'heal' }));
@@ -137,15 +140,22 @@ export class FreePlayForm {
     for (const action of actions) this.#deps.act(action);
   }
 
-  /**
-   * Updates the form. `nodes` lists all nodes that are running or are members, and `spare` those that can still be
-   * added.
-   */
-  draw(nodes: readonly NodeId[], spare: readonly NodeId[], isPast: boolean): void {
-    this.#past.hidden = !isPast;
+  /** Updates the form for a moment of the run. It offers every node that either cluster shows. */
+  draw({ clusters, actions, setup, nowMs }: PlaygroundRun, ms: number): void {
+    this.#past.hidden = ms >= nowMs;
+    const done = actions.filter(({ atMs }) => atMs <= ms).map(({ action }) => action);
+    this.#lie.showActive(done.reduce(attacksAfter, []));
+    const shownBy = clusters.map(({ recorder }) =>
+      recorder.record.sceneAt(ms).nodes.map(({ id }) => id),
+    );
+    const names = allNodeNames(setup);
+    const nodes = names.filter((id) => shownBy.some((ids) => ids.includes(id)));
+    // Tangaroa comes last, and only its members change.
+    const members = shownBy.at(-1) ?? [];
+    const spare = names.slice(setup.nodes).filter((id) => !members.includes(id));
     for (const id of this.#nodes) if (!nodes.includes(id)) this.#deps.chosen.delete(id);
     const chosen = this.#nodes;
-    const shown = [nodes.join(), spare.join(), chosen.join()].join(';');
+    const shown = [nodes.join(), members.join(), chosen.join()].join(';');
     if (shown === this.#shown) return;
     this.#shown = shown;
     // Replace the checkboxes only if the nodes have changed, so that they keep the keyboard focus.
@@ -158,7 +168,8 @@ export class FreePlayForm {
       box.checked = chosen.some((id) => id === box.value);
     for (const [spec, button] of this.#actionButtons) button.disabled = !spec.fits(chosen);
     this.#lie.enable(chosen.length > 0);
-    this.#members.replaceChildren(...this.#memberButtons(chosen, spare[0]));
+    const chosenMembers = chosen.filter((id) => members.includes(id));
+    this.#members.replaceChildren(...this.#memberButtons(chosenMembers, spare[0]));
   }
 
   #choice(id: NodeId): HTMLElement {
@@ -193,7 +204,7 @@ export class FreePlayForm {
         : [button(`Replace ${only} by ${fresh}`, { type: 'replace', nodes: [only, fresh] })]),
       isOne
         ? button(`Remove ${only}`, { type: 'remove', node: only })
-        : htmlElement('small', {}, 'Choose one node to replace or remove it.'),
+        : htmlElement('small', {}, 'Choose one member to replace or remove it.'),
     ];
   }
 }

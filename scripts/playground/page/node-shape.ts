@@ -55,11 +55,12 @@ export class DiagramNode {
     this.element.setAttribute('class', ['node', ...classes.map(([name]) => name)].join(' '));
     this.element.setAttribute('aria-label', describe(view));
     this.element.setAttribute('aria-pressed', `${isChosen}`);
+    const lies = view.attacks.length > 1 ? `${view.attacks.length} lies` : 'lies';
     const signs = [
       text('name', 0, -2, view.id),
       text('term', 0, 13, view.isUp ? `term ${view.term}` : 'down'),
       ...(view.role === 'leader' ? [crown()] : []),
-      ...(view.isLying ? [badge(-NODE_RADIUS - 6, 'lies', 'lie')] : []),
+      ...(view.isLying ? [badge(-NODE_RADIUS - 6, lies, 'lie')] : []),
       ...(view.convicted.length > 0 && !view.isLying
         ? [badge(NODE_RADIUS + 8, 'proof', 'proof')]
         : []),
@@ -124,13 +125,13 @@ function tallyOf({ what, of, from, needed }: QuorumProgress, y: number): SVGElem
   );
 }
 
-function describe({ id, isUp, role, term, isLying, convicted, tally }: NodeView): string {
+function describe({ id, isUp, role, term, attacks, convicted, tally }: NodeView): string {
   if (!isUp) return `${id}: down`;
   const counts =
     tally === null
       ? ''
       : `, ${TALLY_TEXT[tally.what](tally.of)}: ${tally.from.length} of ${tally.needed}`;
-  const lies = isLying ? ', lies' : '';
+  const lies = attacks.length > 0 ? `, lies by ${attacks.join(' and ')}` : '';
   const proof = convicted.length > 0 ? `, has proof against ${convicted.join(' and ')}` : '';
   return `${id}: ${role} in term ${term}${counts}${lies}${proof}`;
 }

@@ -22,6 +22,9 @@ export const NEW_SIMULATION_PAGE_ROUTE: PageRoute = {
   atMs: 0,
 };
 
+/** It is paused, so that the faulty link stays in the address bar, where the user can correct it. */
+const FALLBACK_ROUTE: PageRoute = { ...NEW_SIMULATION_PAGE_ROUTE, isPaused: true };
+
 export function createEmptyPlayback(runtime: SimRuntime): PlayableSimulation {
   return createFreePlayPlayback(
     new PlaygroundRun({ setup: LESSON_SETUP, protocols: PROTOCOLS, runtime }),
@@ -38,29 +41,33 @@ export interface ResolvedPageRoute {
 export function resolvePageRoute(hash: string): ResolvedPageRoute {
   try {
     const route = parsePageRoute(hash) ?? { type: 'lesson', name: LESSONS[0]?.name ?? '' };
-    const isKnown = route.type !== 'lesson' || LESSONS.some(({ name }) => name === route.name);
-    if (isKnown) return { route, fault: null };
-    return {
-      route: NEW_SIMULATION_PAGE_ROUTE,
-      fault: 'There is no such lesson. Choose one above.',
-    };
+    if (route.type !== 'lesson') return { route, fault: null };
+    const steps = LESSONS.find(({ name }) => name === route.name)?.steps.length;
+    if (steps === undefined)
+      return { route: FALLBACK_ROUTE, fault: 'There is no such lesson. Choose one above.' };
+    if ((route.step ?? 1) <= steps) return { route, fault: null };
+    const fault = `This lesson has only ${steps} steps. Here is its first.`;
+    return { route: { type: 'lesson', name: route.name }, fault };
   } catch (error) {
     if (!(error instanceof PlaygroundLinkError)) throw error;
     const fault = `This link cannot be read: ${error.message}. Here is a new run.`;
-    return { route: NEW_SIMULATION_PAGE_ROUTE, fault };
+    return { route: FALLBACK_ROUTE, fault };
   }
 }
 
-/** Starts the run of a route, and first replays the route's actions. */
+/** Starts the run of a route, and simulates it up to the route's moment. */
 export async function openPageRoute(
   route: PageRoute,
   runtime: SimRuntime,
 ): Promise<PlayableSimulation> {
   switch (route.type) {
     case 'lesson':
-      return openLesson(route.name, runtime);
-    case 'seed':
-      return createSeedPlayback(new RecordedSeedRun(route.seed, route.fixed, runtime));
+      return openLesson(route, runtime);
+    case 'seed': {
+      const seed = new RecordedSeedRun(route.seed, route.fixed, runtime);
+      while (!seed.isOver && seed.nowMs < (route.atMs ?? 0)) await runtime.settled();
+      return createSeedPlayback(seed);
+    }
     case 'run': {
       const { setup, actions, atMs } = route;
       const planned = actions.map(({ action }) => action);
@@ -75,12 +82,20 @@ export async function openPageRoute(
   }
 }
 
-async function openLesson(name: string, runtime: SimRuntime): Promise<PlayableSimulation> {
+async function openLesson(
+  { name, step = 1, atMs = 0 }: Extract<PageRoute, { type: 'lesson' }>,
+  runtime: SimRuntime,
+): Promise<PlayableSimulation> {
   const lesson = LESSONS.find((each) => each.name === name);
   if (lesson === undefined) return createEmptyPlayback(runtime);
   const { setup, protocols } = lesson;
   const run = new PlaygroundRun({ setup, protocols, runtime, planned: lessonActions(lesson) });
   const progress = new LessonProgress(lesson, run);
   await progress.begin();
+  while (progress.stepIndex + 1 < step) {
+    await progress.finishStep();
+    await progress.next();
+  }
+  if (atMs > run.nowMs) await progress.advance(atMs);
   return createLessonPlayback(progress, run);
 }

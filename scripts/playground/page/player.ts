@@ -40,7 +40,7 @@ export class SimulationPlayer {
 
   show(playback: PlayableSimulation, atMs: number): void {
     this.#playback = playback;
-    this.#shownMs = atMs;
+    this.seek(atMs);
   }
 
   get shownMs(): number {

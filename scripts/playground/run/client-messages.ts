@@ -2,7 +2,7 @@
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { decodeClientMessage, decodeNodeToClientMessage } from '../../../src/wire/client.ts';
 import type { WireContext } from '../../../src/wire/context.ts';
-import { describeClientRequest, describeCommandResult } from './entry-text.ts';
+import { describeClientRequest, describeCommandResults } from './entry-text.ts';
 import type { FrameInFlight } from '../../sim/simulator/network.ts';
 import type { MessageExplanation } from './explanation.ts';
 import { CLIENT_NAMES } from './setup.ts';
@@ -67,7 +67,7 @@ function explainFromNode(
       name: 'Reply',
       letters: 'D',
       subject: 'client',
-      says: message.results.map(describeCommandResult).join(', '),
+      says: describeCommandResults(message),
       signer: isSigned ? from : null,
       why: isSigned
         ? `The node has executed the request, and signs the result. ${client} accepts it when enough nodes have signed the same result that at least one of them must be honest.`

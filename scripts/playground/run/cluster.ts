@@ -11,6 +11,8 @@ import type { SimNode } from '../../sim/simulator/node/node.ts';
 import type { SimRuntime } from '../../sim/simulator/runtime.ts';
 import { SimCluster } from '../../sim/simulator/cluster.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
+import { attacksAfter } from './active-attacks.ts';
+import { HarmDetector } from './harm-detector.ts';
 import { PlaygroundClient } from './page-client.ts';
 import { buildPlaygroundPlan } from './plan.ts';
 import { findLeaderView, type ClientView } from './scene.ts';
@@ -30,7 +32,9 @@ export class PlaygroundCluster {
   readonly #world: SimCluster;
   readonly #random: Random;
   readonly #clients: PlaygroundClient[] = [];
-  readonly #activeLies = new Set<StartAttackAction>();
+  #activeLies: readonly StartAttackAction[] = [];
+  /** The nodes that have lied in this cluster. Their logs prove nothing, even after they have stopped lying. */
+  readonly #liars = new Set<NodeId>();
   readonly #lies: readonly StartAttackAction[];
   readonly #cut = new Set<string>();
   readonly #slow = new Set<string>();
@@ -45,16 +49,22 @@ export class PlaygroundCluster {
     this.protocol = protocol;
     this.#lies = lies;
     this.#random = new Random(setup.seed);
-    const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) => this.#activeLies.has(lie));
+    const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) =>
+      this.#activeLies.includes(lie),
+    );
+    const hasLied = (node: NodeId): boolean => this.#liars.has(node);
+    const detector = new HarmDetector(hasLied);
     this.#world = new SimCluster(plan, this.#random.fork(), runtime, {
       isChecked: false,
+      observer: detector,
       traitorRandom: this.#random.fork(),
       makeClient: (id, deps) => {
-        const client = new PlaygroundClient(
-          id,
-          deps,
-          () => findLeaderView(this.recorder.scene())?.id ?? null,
-        );
+        const client = new PlaygroundClient(id, {
+          ...deps,
+          name: CLIENT_NAMES[this.#clients.length] as ClientView['name'],
+          leader: () => findLeaderView(this.recorder.scene())?.id ?? null,
+          detector,
+        });
         this.#clients.push(client);
         return client;
       },
@@ -63,15 +73,17 @@ export class PlaygroundCluster {
     this.recorder = new ClusterRecorder(this.#world, {
       nameOf: (id) => CLIENT_NAMES[this.#clients.findIndex((client) => client.id === id)] ?? id,
       clients: () => this.#clients.map(viewOf),
-      isLying: (node) =>
-        [...this.#activeLies].some((lie) => lie.node === node && this.#isArmed(lie)),
+      attacksOf: (node) =>
+        this.#activeLies.flatMap((lie) => (lie.node === node ? (lie.attacks[protocol] ?? []) : [])),
+      hasLied,
+      harms: ({ nodes }) =>
+        detector.inspect(
+          nodes,
+          this.#world.nodes.filter(({ isHalted }) => isHalted).map(({ id }) => id),
+        ),
       links: () => ({ cut: [...this.#cut].sort(), slow: [...this.#slow].sort() }),
     });
     for (const node of this.#world.nodes) node.start();
-  }
-
-  #isArmed(lie: StartAttackAction): boolean {
-    return lie.attacks[this.protocol] !== null;
   }
 
   get nextMs(): number {
@@ -110,11 +122,11 @@ export class PlaygroundCluster {
         this.#node(action.node)?.start();
         break;
       case 'lie':
-        this.#activeLies.add(action);
-        break;
+      case 'end':
       case 'honest':
-        for (const lie of this.#activeLies)
-          if (lie.node === action.node) this.#activeLies.delete(lie);
+        this.#activeLies = attacksAfter(this.#activeLies, action);
+        if (action.type === 'lie' && action.attacks[this.protocol] !== null)
+          this.#liars.add(action.node);
         break;
       case 'add':
         this.#change(replaceVoters([], [action.node]));

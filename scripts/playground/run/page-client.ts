@@ -8,8 +8,10 @@ import type { ClientReply, NodeToClientMessage } from '../../../src/consensus/mo
 import { encodeCommand, type KeyValueCommand } from '../../../src/key-value/command.ts';
 import type { SimClientDeps, HonestSimClient } from '../../sim/simulator/clients/client.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
-import { describeClientRequest, describeCommandResult } from './entry-text.ts';
+import { describeClientRequest, describeCommandResults } from './entry-text.ts';
+import type { HarmDetector } from './harm-detector.ts';
 import type { NodeReplyView, ClientRequestView } from './scene.ts';
+import type { ClientName } from './setup.ts';
 
 /**
  * C4: after this time without an answer, the client sends the request to all nodes, and repeats that at the same
@@ -18,6 +20,7 @@ import type { NodeReplyView, ClientRequestView } from './scene.ts';
 const RETRY_MS = 600;
 
 interface SentRequest {
+  readonly first: bigint;
   readonly frame: Uint8Array;
   readonly text: string;
   readonly askedMs: number;
@@ -25,20 +28,24 @@ interface SentRequest {
   answer: string | null;
 }
 
+interface PlaygroundClientDeps extends SimClientDeps {
+  readonly name: ClientName;
+  /** The node that the client takes to be the leader. */
+  readonly leader: () => NodeId | null;
+  readonly detector: HarmDetector;
+}
+
 export class PlaygroundClient implements HonestSimClient {
   readonly id: ClientId;
-  readonly #deps: SimClientDeps;
-  readonly #leader: () => NodeId | null;
+  readonly #deps: PlaygroundClientDeps;
   readonly #asked = new Map<Hash, SentRequest>();
   #next = 1n;
   /** The cached result of `requests`; null after a change. */
   #requests: readonly ClientRequestView[] | null = [];
 
-  /** `leader` returns the node that the client takes to be the leader. */
-  constructor(id: ClientId, deps: SimClientDeps, leader: () => NodeId | null) {
+  constructor(id: ClientId, deps: PlaygroundClientDeps) {
     this.id = id;
     this.#deps = deps;
-    this.#leader = leader;
   }
 
   get answered(): number {
@@ -63,13 +70,14 @@ export class PlaygroundClient implements HonestSimClient {
   }
 
   #ask(command: KeyValueCommand, node: NodeId | null): void {
-    const { makeRequest, scheduler, cluster, send } = this.#deps;
-    const open = [...this.#asked.values()].filter(({ answer }) => answer === null).length;
+    const { makeRequest, scheduler, cluster, send, leader, detector, name } = this.#deps;
+    const oldestOpen = [...this.#asked.values()].find(({ answer }) => answer === null);
     const first = this.#next++;
-    const acknowledged = first - 1n - BigInt(open);
+    const acknowledged = (oldestOpen?.first ?? first) - 1n;
     const request = makeRequest({ first, acknowledged }, [encodeCommand(command)]);
     const frame = encodeClientMessage({ kind: 'client-request', request });
     const asked: SentRequest = {
+      first,
       frame,
       text: describeClientRequest(request),
       askedMs: scheduler.nowMs,
@@ -78,7 +86,9 @@ export class PlaygroundClient implements HonestSimClient {
     };
     this.#asked.set(request.digest, asked);
     this.#requests = null;
-    send(node ?? this.#leader() ?? (cluster.nodes[0] as NodeId), frame);
+    const isWrite = command.type === 'put';
+    detector.asked({ digest: request.digest, client: name, text: asked.text, isWrite });
+    send(node ?? leader() ?? (cluster.nodes[0] as NodeId), frame);
     this.#repeat(asked);
   }
 
@@ -117,7 +127,10 @@ export class PlaygroundClient implements HonestSimClient {
     asked.replies.set(from, reply);
     this.#requests = null;
     const equal = [...asked.replies.values()].filter((other) => isEqual(other, reply));
-    if (equal.length >= this.#deps.cluster.repliesNeeded) asked.answer ??= textOf(reply);
+    if (asked.answer !== null || equal.length < this.#deps.cluster.repliesNeeded) return;
+    asked.answer = describeCommandResults(reply);
+    const { requestDigest, index } = reply.signed.statement;
+    this.#deps.detector.answered(requestDigest, { index, results: reply.results });
   }
 
   /** The client's requests, for display. The same array is returned until a request changes. */
@@ -131,7 +144,7 @@ export class PlaygroundClient implements HonestSimClient {
     return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
       const views = [...replies].map(([node, reply]): NodeReplyView => ({
         node,
-        text: textOf(reply),
+        text: describeCommandResults(reply),
       }));
       return { text, askedMs, replies: views, needed, answer };
     });
@@ -144,8 +157,4 @@ function isEqual({ signed: a }: ClientReply, { signed: b }: ClientReply): boolea
     a.statement.index === b.statement.index &&
     a.statement.resultsDigest === b.statement.resultsDigest
   );
-}
-
-function textOf({ results }: ClientReply): string {
-  return results.map(describeCommandResult).join(', ');
 }

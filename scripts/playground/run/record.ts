@@ -1,8 +1,9 @@
 /** Records what happened in a cluster, so that a picture of any moment can be drawn. */
 import type { FrameInFlight } from '../../sim/simulator/network.ts';
 import type { MessageExplanation } from './explanation.ts';
+import type { Harm } from './harm-detector.ts';
 import type { RuleViolation } from './violation-detector.ts';
-import type { ClusterDiagramState } from './scene.ts';
+import { findLeaderView, type ClusterDiagramState, type NodeView } from './scene.ts';
 
 export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
   readonly number: number;
@@ -28,6 +29,9 @@ export class ClusterRecording {
   /** The content of the last frame, by link and kind of message. */
   readonly #lastContent = new Map<string, string>();
   readonly #letters = new Map<string, Set<string>>();
+  readonly #harms: { readonly atMs: number; readonly harm: Harm }[] = [];
+  /** The first moment of each term in which the leader lied. */
+  readonly #lyingLeaders: { readonly atMs: number; readonly leader: NodeView }[] = [];
   #longestMs = 0;
 
   get flights(): readonly RecordedFrame[] {
@@ -84,6 +88,22 @@ export class ClusterRecording {
   addMoment(atMs: number, scene: ClusterDiagramState): void {
     if (this.#moments.at(-1)?.atMs === atMs) this.#moments.pop();
     this.#moments.push({ atMs, scene });
+    const leader = findLeaderView(scene);
+    if (leader?.isLying === true && leader.term !== this.#lyingLeaders.at(-1)?.leader.term)
+      this.#lyingLeaders.push({ atMs, leader });
+  }
+
+  lastLyingLeaderAt(ms: number): NodeView | null {
+    return this.#lyingLeaders.findLast(({ atMs }) => atMs <= ms)?.leader ?? null;
+  }
+
+  /** `all` begins with the harms that were added before. */
+  addHarms(atMs: number, all: readonly Harm[]): void {
+    for (const harm of all.slice(this.#harms.length)) this.#harms.push({ atMs, harm });
+  }
+
+  harmsAt(ms: number): readonly Harm[] {
+    return this.#harms.filter(({ atMs }) => atMs <= ms).map(({ harm }) => harm);
   }
 
   sceneAt(ms: number): ClusterDiagramState {

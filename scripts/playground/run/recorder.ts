@@ -3,6 +3,7 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { SimNode } from '../../sim/simulator/node/node.ts';
 import type { CoreOfEitherProtocol } from '../../sim/simulator/protocol.ts';
 import type { SimCluster } from '../../sim/simulator/cluster.ts';
+import type { Harm } from './harm-detector.ts';
 import { explainFrame } from './message.ts';
 import { buildCoreView, LogView, type ConsensusCoreView } from './node-view.ts';
 import { ClusterRecording } from './record.ts';
@@ -13,7 +14,11 @@ import type { ClientView, NodeView, ClusterDiagramState } from './scene.ts';
 export interface ClusterRecorderDeps {
   readonly nameOf: (clientOrNode: string) => string;
   readonly clients: () => readonly ClientView[];
-  readonly isLying: (node: NodeId) => boolean;
+  /** The names of the attacks that a node runs now. */
+  readonly attacksOf: (node: NodeId) => readonly string[];
+  readonly hasLied: (node: NodeId) => boolean;
+  /** All harm that was done up to this scene, the oldest first. */
+  readonly harms: (scene: ClusterDiagramState) => readonly Harm[];
   readonly links: () => Pick<ClusterDiagramState, 'cut' | 'slow'>;
 }
 
@@ -50,7 +55,9 @@ export class ClusterRecorder {
     const { nameOf } = deps;
     const { protocol } = world.plan;
     const detector =
-      protocol === 'tangaroa' ? new RuleViolationDetector(world, deps.isLying) : null;
+      protocol === 'tangaroa'
+        ? new RuleViolationDetector(world, (node) => deps.attacksOf(node).length > 0)
+        : null;
     world.network.watch = ({ from, to, ...flight }) => {
       const named = { ...flight, from: nameOf(from), to: nameOf(to) };
       const violation = detector?.check(flight) ?? null;
@@ -64,6 +71,7 @@ export class ClusterRecorder {
   capture(): void {
     const before = this.#scene;
     const scene = this.scene();
+    this.record.addHarms(this.#world.scheduler.nowMs, this.#deps.harms(scene));
     if (before !== null && isEqual(before, scene)) return;
     this.#scene = scene;
     this.record.addMoment(this.#world.scheduler.nowMs, scene);
@@ -82,9 +90,15 @@ export class ClusterRecorder {
   /** Returns the cached view of a node, unless the node took a step or an action affected it. */
   #view(node: SimNode, votes: boolean): NodeView {
     const { id, up: isUp, steps, core } = node;
-    const isLying = this.#deps.isLying(id);
+    const attacks = [...new Set(this.#deps.attacksOf(id))];
     const seen = this.#seen.get(id);
-    const now = { isUp, votes, isLying };
+    const now = {
+      isUp,
+      votes,
+      attacks,
+      isLying: attacks.length > 0,
+      hasLied: this.#deps.hasLied(id),
+    };
     if (seen?.steps === steps && seen.core === core && areEqual(seen.view, now)) return seen.view;
     const log = seen?.log ?? new LogView();
     const viewed = core === null ? null : buildCoreView(core, log.update(core, this.#texts));

@@ -42,6 +42,10 @@ export interface NodeView {
   /** Whether the node votes in the newest configuration. */
   readonly votes: boolean;
   readonly isLying: boolean;
+  /** The names of the attacks that the node runs. */
+  readonly attacks: readonly string[];
+  /** Whether it lies, or has lied earlier. */
+  readonly hasLied: boolean;
   readonly role: RaftRole;
   readonly term: number;
   readonly leader: NodeId | null;
@@ -93,8 +97,8 @@ export function findLeaderView({ nodes }: ClusterDiagramState): NodeView | null 
 export function findDivergedIndexes({ nodes }: ClusterDiagramState): readonly number[] {
   const contents = new Map<number, string>();
   const splits = new Set<number>();
-  for (const { log, isLying } of nodes) {
-    if (isLying) continue;
+  for (const { log, hasLied } of nodes) {
+    if (hasLied) continue;
     for (const { index, content, phase } of log) {
       if (phase !== 'committed') continue;
       const known = contents.get(index) ?? content;

@@ -36,8 +36,10 @@ export class RecordedSeedRun {
       begun.world = world;
       begun.recorder = watch(world);
     }).catch((error: unknown) => {
-      if (error instanceof SimFailure) return error;
-      throw error;
+      if (!(error instanceof SimFailure)) throw error;
+      const [text = ''] = error.broken.split('\n');
+      this.recorder.record.addHarms(this.nowMs, [{ name: `the check “${error.checker}”`, text }]);
+      return error;
     });
     this.protocol = fixed.protocol;
     this.#world = begun.world as SimCluster;
@@ -55,11 +57,20 @@ export class RecordedSeedRun {
 }
 
 function watch(world: SimCluster): ClusterRecorder {
-  const traitors = new Set(world.plan.traitors.map(({ node }) => world.nodeIds[node]));
+  const traitors = new Map(
+    world.plan.traitors.map(({ node, attacks }) => [
+      world.nodeIds[node],
+      // A twin, or a node that only loses its disk, has no attack of its own.
+      attacks.length === 0 ? ['no attack'] : attacks.map(({ name }) => name),
+    ]),
+  );
   return new ClusterRecorder(world, {
     nameOf: (id) => world.history.client(id as ClientId)?.name ?? nodeIdOfAddress(id),
     clients: () => [],
-    isLying: (node) => traitors.has(node),
+    attacksOf: (node) => traitors.get(node) ?? [],
+    hasLied: (node) => traitors.has(node),
+    // The seed's own checkers end it at the first harm.
+    harms: () => [],
     links: () => ({ cut: [], slow: [] }),
   });
 }

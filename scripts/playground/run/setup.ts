@@ -44,6 +44,9 @@ export type PlaygroundAction =
   /** Restores all links. */
   | { readonly type: 'heal' }
   | { readonly type: 'lie'; readonly node: NodeId; readonly attacks: AttackNameByProtocol }
+  /** Ends one attack of a node. */
+  | { readonly type: 'end'; readonly node: NodeId; readonly attacks: AttackNameByProtocol }
+  /** Ends all of them. */
   | { readonly type: 'honest'; readonly node: NodeId }
   | { readonly type: 'add'; readonly node: NodeId }
   /** Adds the node as a standby, which follows the log and replaces a voter that is convicted or silent. */

@@ -26,6 +26,7 @@ import { fakeEd25519, testSecretKey } from '../../lib/protocol/fake-ed25519.ts';
 import { SimNetwork, nodeIdOfAddress, type ProcessAddress } from './network.ts';
 import { SimNodeKeys } from './node/keys.ts';
 import { SimNode } from './node/node.ts';
+import type { ExecutionObserver } from './node/observed.ts';
 import { genesisNodeNames, type SimPlan } from './plan.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
 import type { SimContext, SimProtocol } from './protocol.ts';
@@ -55,6 +56,7 @@ export interface SimClusterDeps {
 interface SimClusterOptions {
   /** Whether violations end the run; default true. */
   readonly isChecked?: boolean;
+  readonly observer?: ExecutionObserver;
   /**
    * A separate random generator for traitors, so that a run is identical to one without traitors until they begin to
    * lie.
@@ -74,6 +76,7 @@ export class SimCluster implements SimClientEnvironment {
   readonly traitorRandom: Random;
   readonly scripts: ScriptedAttacks | undefined;
   readonly isChecked: boolean;
+  readonly observer: ExecutionObserver | undefined;
   readonly makeClient: SimClientEnvironment['makeClient'];
   readonly scheduler: VirtualTimeScheduler = new VirtualTimeScheduler();
   readonly trace: SimTrace = new SimTrace();
@@ -115,6 +118,7 @@ export class SimCluster implements SimClientEnvironment {
     this.random = random;
     this.traitorRandom = options.traitorRandom ?? random;
     this.isChecked = options.isChecked ?? true;
+    this.observer = options.observer;
     this.makeClient = options.makeClient ?? ((id, deps) => new SimClient(id, deps));
     this.clientKeys = new SimClientKeys(plan);
     this.genesis = makeGenesisOf(plan, this.clientKeys, digest);

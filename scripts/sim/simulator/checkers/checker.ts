@@ -110,9 +110,11 @@ export type CheckerName = keyof typeof CHECKER_DESCRIPTIONS;
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
   readonly checker: CheckerName;
+  readonly what: string;
 
   constructor(checker: CheckerName, what: string) {
     super(`${checker}: ${what}`);
+    this.what = what;
     this.checker = checker;
   }
 }

@@ -148,6 +148,20 @@ export class LinearizabilityChecker implements InvariantChecker {
   finished(): void {
     this.shown.finished();
     this.feeds.finished();
+    this.checkOrder();
+    // C7: a client may learn that an entry is committed before any node does. Allow that for at most `acceptAheadMax`
+    // entries above the last executed one.
+    for (const digest of this.#asked.keys())
+      this.checkAnswer(digest, this.#highest + limits.acceptAheadMax);
+  }
+
+  /** The correct result of a request; undefined if no honest node has executed it. */
+  executionOf(digest: string): RequestResult | undefined {
+    return this.#executed.get(digest);
+  }
+
+  /** Checks that the order of the log agrees with real time. */
+  checkOrder(): void {
     let latest: SignedRequest | undefined;
     for (const digest of this.#executed.keys()) {
       const asked = this.#asked.get(digest);
@@ -159,20 +173,17 @@ export class LinearizabilityChecker implements InvariantChecker {
         );
       if (latest === undefined || asked.moment > latest.moment) latest = asked;
     }
-    for (const [digest, { name, answer }] of this.#asked) {
-      if (answer === null) continue;
-      const made = this.#executed.get(digest);
-      // C7: a client may learn that an entry is committed before any node does. Allow that for at most `acceptAheadMax`
-      // entries above the last executed one.
-      const ahead = answer.index - this.#highest;
-      if (made === undefined && ahead > 0 && ahead <= limits.acceptAheadMax) continue;
-      if (made !== undefined && isSame(made, answer)) continue;
-      const problem = `${name} was answered with entry ${answer.index}, but was executed in ${entryName(made)}`;
-      throw new InvariantViolation(
-        this.name,
-        `${problem}: ${textOf(answer.results, made?.results)}`,
-      );
-    }
+  }
+
+  /** Checks the answer that a client has accepted. It may name an entry up to `pendingMax` that is not executed yet. */
+  checkAnswer(digest: string, pendingMax: number): void {
+    const { name, answer } = this.#asked.get(digest) as SignedRequest;
+    if (answer === null) return;
+    const made = this.#executed.get(digest);
+    const isPending = answer.index > this.#highest && answer.index <= pendingMax;
+    if (made === undefined ? isPending : isSame(made, answer)) return;
+    const problem = `${name} was answered with entry ${answer.index}, but was executed in ${entryName(made)}`;
+    throw new InvariantViolation(this.name, `${problem}: ${textOf(answer.results, made?.results)}`);
   }
 }
 
