@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { BROWSER_FLAGS, findBrowser } from '../../docs/browser.ts';
+import { Browser, BROWSER_FLAGS, findBrowser } from '../../docs/browser.ts';
 import { CONFIGURATION, CONTRADICTION } from '../../health/reports.ts';
 import { AdminPortFixture } from '../port/admin-port-fixture.ts';
 
@@ -86,3 +86,22 @@ test.skipIf(browser === null)(
     expect(await visit(running.url)).toContain('Available, but node3 signed contradictions');
   },
 );
+
+test.skipIf(browser === null)(`the cursor's readout has a singular${why}`, async () => {
+  await using running = await new AdminPortFixture().start();
+  await using chromium = await Browser.start(browser ?? '');
+  const tab = await chromium.open(running.url);
+  const readOneSample = `{
+    const script = performance.getEntriesByType('resource').find(({ name }) => name.endsWith('/cursor.js'));
+    if (script) import(script.name).then(({ updatePlotCursor }) => {
+      const sample = { timeMs: 1, commandsPerSecond: 1, medianMs: null, slowMs: null };
+      updatePlotCursor({ axis: { fromMs: 0, toMs: 2 }, samples: [sample] });
+      document.getElementById('plots').dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowLeft' }));
+      window.said = document.getElementById('readout').textContent;
+    });
+    window.said;
+  }`;
+  await expect
+    .poll(() => tab.evaluate(readOneSample), { timeout: 60_000 })
+    .toMatch(/: 1 command$/u);
+});
