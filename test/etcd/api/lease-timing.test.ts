@@ -7,6 +7,7 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
 import { LeaseExpirer, type LeaseExpirerDeps } from '../../../src/etcd/api/lease/expirer.ts';
+import { RENEWAL_WAIT_MS, SPARE_MS } from '../../../src/etcd/api/lease/renewal-batcher.ts';
 import { CALL_TIMEOUT_MS } from '../../../src/etcd/api/state/clock.ts';
 import { VirtualTimeScheduler } from '../../../scripts/sim/simulator/scheduler.ts';
 import { sized } from '../../support/size.ts';
@@ -30,6 +31,8 @@ interface Situation {
   readonly outage?: Outage | null;
   /** From this time on, a program writes all the time. */
   readonly writerAtMs?: number | undefined;
+  /** Whether each renewal that may wait for others does so for the longest time. */
+  readonly isBusy?: boolean;
   readonly servers?: number;
   readonly seed?: number;
   /** Answers the empty commands in place of the cluster. */
@@ -134,10 +137,17 @@ class LeaseTable {
       if (lease.endedMs < Infinity) return;
       [lease.renewed, lease.renewedMs] = [this.#progress.applied, this.clock.nowMs];
     };
+    let endMs = -Infinity;
     do {
       const next = sleep((lease.ttl * 1_000) / 3);
+      if (this.#situation.isBusy === true && endMs - this.clock.nowMs >= SPARE_MS)
+        await sleep(RENEWAL_WAIT_MS);
+      const sentMs = this.clock.nowMs;
       await this.#write(renew).then(
-        () => next,
+        () => {
+          endMs = sentMs + lease.ttl * 1_000;
+          return next;
+        },
         () => sleep(500),
       );
     } while (lease.isKept && lease.endedMs === Infinity);
@@ -206,6 +216,7 @@ const situations = fc.record({
   left: fc.array(fc.integer({ min: 2, max: 60 }), { minLength: 1, maxLength: 2 }),
   outage: fc.option(outages, { freq: 4 }),
   writerAtMs: fc.constantFrom(0, undefined),
+  isBusy: fc.boolean(),
 });
 
 test('W6: at any distance and in any outage, a renewed lease lives, and another ends soon after its TTL', async () => {
