@@ -68,6 +68,23 @@ test('W22: a page without a revision does not count again, also after writes', a
   );
 });
 
+test.for([{ count_only: true }, {}])(
+  'W22: a repeated request with %o does not count again, but notices writes and a compaction',
+  async (options) => {
+    const { node, run, list } = await openLists();
+    expect(await list('1', options)).toMatchObject({ count: 100 });
+    const ask = vi.spyOn(node, 'ask');
+    expect(await list('1', { ...options, revision: 2 })).toMatchObject({ count: 100 });
+    await run(txn([put('0', ''), put('300', ''), { type: 'delete', keys: range('160', '170') }]));
+    expect(await list('1', options)).toMatchObject({ count: 91 });
+    expect(ask.mock.calls.some(([query]) => query.type === 'range' && query.isCounting)).toBe(
+      false,
+    );
+    await run({ type: 'compact', revision: 3 });
+    await expect(list('1', { ...options, revision: 2 })).rejects.toThrow(/compacted/u);
+  },
+);
+
 test('W22: a page of a short list does not read what others have written', async () => {
   const { node, run, list } = await openLists();
   await list('191');

@@ -1,6 +1,6 @@
 /**
- * W22: caches how many keys follow the end of a page. Otherwise each page would have to count the rest of the range
- * again. For a page at a later revision, a node's history shows how that number has changed.
+ * W22: caches how many keys a range has, and how many follow the end of a page. Otherwise each count and each page would
+ * read all keys again. For a request at a later revision, a node's history shows how that number has changed.
  */
 import { toBinaryString } from '../../../base/bytes.ts';
 import type { EtcdAnswerOfType } from '../../machine/query.ts';
