@@ -225,24 +225,15 @@ test('C9: a client with too many reads is notified of a change later', async () 
   expect(voter.told).toEqual([[0]]);
 });
 
-test('C9: a subscription whose answers have all changed uses no capacity', async () => {
+test('C9: the processes of one key may have thousands of subscriptions, which expire', async () => {
   const voter = new Voter();
-  for (let at = 0; at < 2 * limits.subscriptionsPerClientMax; at++)
-    await voter.ask({ a: 'an old answer' }, 1, `n${at}`);
-  expect(voter.told).not.toContainEqual([]);
-});
-
-test('C9: subscriptions expire, and beyond the limit a voter reports that it cannot watch', async () => {
-  const voter = new Voter();
-  for (let at = 0; at < limits.subscriptionsPerClientMax; at++)
-    await voter.ask({ a: 'a,1' }, 1, `n${at}`);
-  await voter.ask({ a: 'a,1' }, 1, 'more');
-  expect(voter.told).toEqual([[]]);
+  for (let at = 0; at < 4_000; at++) await voter.ask({ a: 'a,1' }, 1, `n${at}`);
+  expect(voter.told).toEqual([]);
   voter.nowMs = limits.watchedMs;
   voter.watched.tick();
   await voter.write('a', '2');
   await voter.ask({ a: 'a,2' }, 1, 'again');
-  expect(voter.told).toEqual([[]]);
+  expect(voter.told).toEqual([]);
 });
 
 test(
