@@ -130,6 +130,7 @@ const RIGHT: Readonly<Record<string, readonly unknown[]>> = {
   'client.put': [key, 'v', options],
   'client.get': [key, read],
   'client.delete': [key, options],
+  'client.deleteRange': [{ prefix: 'a' }, { signal: options.signal, timeoutMs: options.timeoutMs }],
   'client.increment': [key, 5n, options],
   'client.transaction': [{ if: conditions, then: operations, else: operations }, options],
   'client.scan': [

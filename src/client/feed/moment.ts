@@ -78,6 +78,10 @@ export class Moment {
     this.#deps = deps;
   }
 
+  get index(): number {
+    return this.#index;
+  }
+
   /**
    * Undoes the later changes in the next page, which must show this moment or a later state.
    *

@@ -1,0 +1,75 @@
+/** Tests `deleteRange`. */
+import { expect, test } from 'vitest';
+import type { ScanRange } from '../../src/client/api.ts';
+import { keyText } from '../../src/client/readable.ts';
+import { FakeCluster } from './fake-cluster.ts';
+import { clusterWithKeys, RANGE } from './feed/feed-cluster.ts';
+
+const MANY = Array.from({ length: 600 }, (_, at) => `k${1_000 + at}`);
+
+test.for<[ScanRange, string]>([
+  [{ prefix: 'm/b' }, 'a c'],
+  [{ prefix: 'm/x' }, 'a b bb c'],
+  [{ start: 'm/b', end: 'm/c' }, 'a c'],
+  [{ start: 'm/bb' }, 'a b'],
+  [{ end: 'm/b' }, 'b bb c'],
+])('deleteRange(%o) leaves %s', async ([range, left]) => {
+  const { cluster, client } = await clusterWithKeys(['a', 'b', 'bb', 'c']);
+  const deleted = 4 - left.split(' ').length;
+  expect(await cluster.until(client.deleteRange(range))).toEqual({ deleted });
+  const { items } = await cluster.until(client.scanPage(RANGE));
+  expect(items.map((item) => keyText(item).slice(2)).join(' ')).toBe(left);
+});
+
+test('deleteRange passes the ends of pages, and fits into a small queue', async () => {
+  const { cluster, client } = await clusterWithKeys(MANY, new FakeCluster(), {
+    queueCommandsMax: 100,
+  });
+  expect(await cluster.until(client.deleteRange(RANGE))).toEqual({ deleted: MANY.length });
+  expect((await cluster.until(client.scanPage(RANGE))).items).toEqual([]);
+});
+
+test.for<unknown>([
+  undefined,
+  {},
+  'm/',
+  { prefix: '' },
+  { prefix: undefined },
+  { prefix: new Uint8Array() },
+  { prefix: '', start: 'm/' },
+  { start: '' },
+  { start: '', end: null },
+  { start: '', end: 'z' },
+  { start: 'a', end: '' },
+  { prefx: 'm/' },
+  { start: 'a', edn: 'b' },
+])('deleteRange refuses %o, and sends nothing', async (range) => {
+  const { cluster, client } = await clusterWithKeys('a');
+  const { index } = cluster.machine;
+  await expect(cluster.until(client.deleteRange(range as ScanRange))).rejects.toMatchObject({
+    code: 'invalid-argument',
+    outcome: 'not-applied',
+  });
+  expect(cluster.machine.index).toBe(index);
+});
+
+test('after a failure, deleteRange says that keys are gone, and a second call deletes the rest', async () => {
+  const { cluster, client, clock } = await clusterWithKeys(MANY);
+  const stop = new AbortController();
+  const { requests } = cluster.node(1);
+  const before = requests.length;
+  const sent = () => requests.slice(before).reduce((sum, one) => sum + one.statement.count, 0);
+  const stopWatching = clock.every(1, () => sent() > 256 && stop.abort());
+  await expect(
+    cluster.until(client.deleteRange(RANGE, { signal: stop.signal })),
+  ).rejects.toMatchObject({
+    code: 'aborted',
+    outcome: 'unknown',
+    message: expect.stringMatching(
+      /^some keys are gone \(at least \d+\), and it is safe to repeat/u,
+    ),
+  });
+  stopWatching();
+  await cluster.until(client.deleteRange(RANGE));
+  expect((await cluster.until(client.scanPage(RANGE))).items).toEqual([]);
+});
