@@ -7,14 +7,13 @@ import type { Stats } from 'node:fs';
 import { lstat, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
-  GENESIS_FILE_NAME,
   STATE_MACHINE_NAME_FILE,
   REMOVAL_REASON_FILE,
   SNAPSHOTS_DIRECTORY,
 } from '../storage/data-directory.ts';
 import { WRITE_COUNTER_FILE } from '../storage/write-counter.ts';
 import { toDiskError } from '../storage/disk-error.ts';
-import { EPOCHS_FILE } from '../storage/epochs-file.ts';
+import { GENESIS_FILE_NAME, EPOCHS_FILE } from '../storage/epochs-file.ts';
 import { COMMITTED_REPLACEMENTS } from '../storage/leveldb/files.ts';
 import { NODE_KEY_FILES } from '../storage/node-keys.ts';
 import { BackupError } from './backup-error.ts';

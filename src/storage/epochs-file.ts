@@ -17,6 +17,8 @@ import { DiskError, readFileIfExists, rethrowAt } from './disk-error.ts';
 import { decodeText } from '../platform/text-file.ts';
 
 export const EPOCHS_FILE = 'epochs.json';
+/** The epochs follow from the document in this file. */
+export const GENESIS_FILE_NAME = 'genesis.json';
 
 /**
  * Reads and verifies the proofs of epochs. If the file does not exist, there are none, and only the genesis is known.

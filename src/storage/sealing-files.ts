@@ -32,7 +32,7 @@ import {
   floorToSeconds,
   type SealingKeyFile,
 } from '../wire/sealing-file.ts';
-import { GENESIS_FILE_NAME } from './data-directory.ts';
+import { GENESIS_FILE_NAME } from './epochs-file.ts';
 import {
   KEY_FILE_SUFFIX,
   KeyFileError,

@@ -9,11 +9,11 @@ import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { readOwnClientOptions, whyClientLacksTlsCert } from '../../network/cluster-directory.ts';
 import type { StartupDryRunResult } from '../../server/startup/dry-run.ts';
 import {
-  GENESIS_FILE_NAME,
   readKeysAndGenesis,
   SNAPSHOTS_DIRECTORY,
   type NodeKeysAndGenesis,
 } from '../../storage/data-directory.ts';
+import { GENESIS_FILE_NAME } from '../../storage/epochs-file.ts';
 import { checkDirectoryUnlocked } from '../../storage/leveldb/lock.ts';
 import { DiskError } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
