@@ -21,8 +21,7 @@ function shellOf({ cwd }: RealCluster, profile: string): (script: string) => Pro
     (await promisify(execFile)('bash', ['-ec', `${profile}\n${script}`], { cwd })).stdout;
 }
 
-test('a prefix is deleted, whatever its keys are', async ({ skip }) => {
-  skip(findTool('jq') === null, 'needs jq');
+test('a prefix is deleted, whatever its keys are', async () => {
   await using cluster = await RealCluster.make(1);
   await cluster.start();
   const type = shellOf(
@@ -32,24 +31,20 @@ test('a prefix is deleted, whatever its keys are', async ({ skip }) => {
   const keys = [
     { key: 'fruits' },
     { keyHex: `${Buffer.from('fruit/').toString('hex')}ff00` },
-    ...Array.from({ length: 130 }, (_, at) => ({ key: `fruit/${at} "%s\\\n` })),
+    ...Array.from({ length: 300 }, (_, at) => ({ key: `fruit/${at} "%s\\\n` })),
   ];
   const lines = keys.map((key) => `${JSON.stringify({ ...key, value: '1' })}\n`);
   writeFileSync(path.join(cluster.cwd, 'records.jsonl'), lines.join(''));
-  await type(`tangaroa import records.jsonl\n${recipe('type: "delete", key')}`);
+  const shown = await type(`tangaroa import records.jsonl\n${recipe('delete --prefix')}`);
+  expect(shown).toContain('fruit/299 ');
+  expect(shown).not.toContain('fruits');
+  expect(shown).toMatch(/\ndeleted 301 keys\n$/u);
   expect(await type('tangaroa export')).toBe(lines[0]);
 });
 
-test.for([
-  ['type: "delete", key', 'export'],
-  ['type: "delete", key', 'txn'],
-  ['export --backup', 'export'],
-] as const)('the recipe with %s fails if its first %s does', async ([words, command], { skip }) => {
+test('the recipe that restores a prefix fails if its export does', async ({ skip }) => {
   skip(findTool('jq') === null, 'needs jq');
-  const standIn = `tangaroa() {
-    if [ $1 = export ]; then seq -f '{"key":"fruit/%g"}' 200; elif ! grep 'fruit/1"' > /dev/null; then return 0; fi
-    [ $1 != ${command} ] || return 6
-  }`;
-  const typed = promisify(execFile)('bash', ['-c', `${standIn}\n${recipe(words)}`]);
+  const standIn = `tangaroa() { if [ $1 = export ]; then echo '{"key":"fruit/1"}'; return 6; fi; cat > /dev/null; }`;
+  const typed = promisify(execFile)('bash', ['-c', `${standIn}\n${recipe('export --backup')}`]);
   await expect(typed).rejects.toMatchObject({ code: 6 });
 });
