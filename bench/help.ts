@@ -20,6 +20,10 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
         'the directory of a running cluster, once for each subject. The benchmark writes only below tangaroa-bench/, and deletes its keys afterwards',
       ],
       before: ['DIR', 'a built clone of Tangaroa, which the subject before runs'],
+      rows: [
+        'LIST',
+        'only these rows, such as library/scan, or all of an interface, such as gateway',
+      ],
       part: [
         'NAME',
         `measures and publishes only one of ${PART_NAMES.join(', ')}. Without it, the files of the later parts have the part's name before their extension`,
@@ -54,7 +58,10 @@ const FLAG_GROUPS: Readonly<Record<string, Partial<Record<BenchFlag, readonly [s
         'a shorter run, which starts each cluster once. Without a report, it compares Tangaroa with plain Raft in about four minutes',
       ],
       seconds: ['N', 'measured time of each row in each round (default 5)'],
-      rounds: ['N', 'how often each cluster is started (default 5)'],
+      rounds: [
+        'N',
+        'how often each cluster is started (default 5); for features, how often each job runs (default 3)',
+      ],
       windows: [
         'N',
         'splits that time into N windows, in which the subjects take turns (default: about 0.4 s each). With 1, one cluster runs at a time',

@@ -5,6 +5,7 @@ import { outageTable } from '../reports/failover.ts';
 import { medianAndRange } from '../../scripts/lib/figures/statistics.ts';
 import { figureMatrix } from '../reports/peers.ts';
 import { closedLoopInFlight, distinctWorkloads, findRow } from '../reports/plots.ts';
+import { featureTable } from '../reports/features.ts';
 import {
   ablationRows,
   ENCRYPTED_PAIR,
@@ -201,6 +202,8 @@ export function publishedContent(result: BenchResult): PartContent {
     }
     case 'scale':
       return { blocks: block(scaleBlock(rows)), files: { 'docs/scale.svg': scaleChart(rows) } };
+    case 'features':
+      return { blocks: block(markdownTable(featureTable(result.features ?? []))) };
     case 'failover':
       return { blocks: block(markdownTable(outageTable(outages))) };
   }

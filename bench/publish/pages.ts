@@ -33,6 +33,7 @@ interface MeasuredItem {
 export function whyUnpublishable({
   rows,
   outages,
+  features = [],
   failures,
   incomplete,
 }: BenchResult): string | null {
@@ -42,6 +43,12 @@ export function whyUnpublishable({
       name: subject.label,
       rounds: new Set(hangs.map(({ round }) => round)).size,
       samples: [...kills, ...hangs],
+    })),
+    // A job's rounds share one cluster. The part has its own number of them, which `publish` never lowers.
+    ...features.map(({ id, subject, samples }) => ({
+      name: `${subject.label}, ${id}`,
+      rounds: Infinity,
+      samples: samples.flat(),
     })),
   ];
   if (failures.length > 0) return 'a measurement failed';

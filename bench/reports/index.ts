@@ -6,6 +6,7 @@ import { buildsReport } from './builds.ts';
 import { costsReport } from './costs.ts';
 import { etcdApiReport } from './etcd-api.ts';
 import { failoverReport } from './failover.ts';
+import { featuresReport } from './features.ts';
 import { framesReport } from './frames.ts';
 import { monitoringReport } from './monitoring.ts';
 import { overheadReport } from './overhead.ts';
@@ -30,6 +31,7 @@ export const REPORTS: readonly BenchReport[] = [
   failoverReport,
   peersReport,
   etcdApiReport,
+  featuresReport,
   wanReport,
   readsReport,
   receiptsReport,

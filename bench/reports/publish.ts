@@ -10,6 +10,7 @@ import type { BenchResult, MeasuredRow } from '../run/result.ts';
 import { makeWorkload } from '../workloads.ts';
 import { ablationReport } from './ablation.ts';
 import { failoverReport, planFailovers } from './failover.ts';
+import { featuresReport, planFeatures } from './features.ts';
 import { ETCD_INSTALL_HINT, figureMatrix, missingPeers } from './peers.ts';
 import {
   makeRows,
@@ -166,6 +167,13 @@ const PARTS = {
     plan: (options) => {
       requirePeers(FAILOVER_SUBJECTS);
       return planFailovers(options, FAILOVER_SUBJECTS, Math.max(KILLS, options.rounds ?? 0));
+    },
+  },
+  features: {
+    ...featuresReport,
+    plan: (options) => {
+      requirePeers([ETCD_PAIR.base]);
+      return planFeatures(options);
     },
   },
 } satisfies Record<string, PublishedPart>;

@@ -8,6 +8,7 @@ import {
 } from '../run/result.ts';
 import { DEFAULT_CONDITIONS_TEXT } from '../workloads.ts';
 import { earlierRunSection } from './earlier-run.ts';
+import { featureChangeSection } from './features.ts';
 import { findReport } from './index.ts';
 import { processUsageSection, type ReportSection } from './sections.ts';
 
@@ -16,6 +17,12 @@ export interface ReportView {
   /** The conclusion. */
   lead: string;
   sections: readonly ReportSection[];
+}
+
+function comparisonWith(earlier: BenchResult, result: BenchResult): ReportSection {
+  return result.features === undefined
+    ? earlierRunSection(earlier, result)
+    : featureChangeSection(earlier.features ?? [], result.features);
 }
 
 /** `earlier` is the result of `--compare`. */
@@ -27,7 +34,7 @@ export function reportView(result: BenchResult, earlier: BenchResult | null): Re
     lead: lead(result),
     sections: [
       ...sections(result),
-      ...(earlier === null ? [] : [earlierRunSection(earlier, result)]),
+      ...(earlier === null ? [] : [comparisonWith(earlier, result)]),
       ...(result.rows.length === 0 ? [] : [processUsageSection(result.rows)]),
     ],
   };

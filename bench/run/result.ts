@@ -3,6 +3,7 @@ import { pluralize } from '../../src/base/text.ts';
 import { subjectInfo } from '../cluster/subjects.ts';
 import type { BenchRow, RoundTiming, SubjectInfo, Workload } from '../contract.ts';
 import type { CostGrowth } from '../costs/growth.ts';
+import type { FeatureTiming } from '../features/run.ts';
 import { computeFigures } from '../figures/figures.ts';
 import type { MeasuredBurst } from '../frames/bursts.ts';
 import type { MeasuredFrame } from '../frames/rows.ts';
@@ -81,6 +82,7 @@ export interface BenchResult {
   outages: readonly FailoverResult[];
   absences?: readonly NodeDowntimeResult[];
   copies?: readonly BackupRestoreResult[];
+  features?: readonly FeatureTiming[];
   growths?: readonly CostGrowth[];
   frames?: readonly MeasuredFrame[];
   bursts?: readonly MeasuredBurst[];
@@ -97,6 +99,7 @@ export type ReportData = Pick<
   | 'outages'
   | 'absences'
   | 'copies'
+  | 'features'
   | 'growths'
   | 'frames'
   | 'bursts'
@@ -210,17 +213,30 @@ export function summarizeRounds(rows: readonly BenchRow[], rounds: RoundResults)
 }
 
 export function hasMeasurements(data: ReportData): boolean {
-  const { rows, outages, absences = [], copies = [], growths = [], frames = [] } = data;
-  return [rows, outages, absences, copies, growths, frames].some((found) => found.length > 0);
+  const {
+    rows,
+    outages,
+    absences = [],
+    copies = [],
+    growths = [],
+    frames = [],
+    features = [],
+  } = data;
+  return [rows, outages, absences, copies, growths, frames, features].some(
+    (found) => found.length > 0,
+  );
 }
 
 /** The versions of the measured programs other than this build. */
-export function programVersions({ rows, outages }: ReportData): string[] {
-  return [...new Set([...rows, ...outages].flatMap(({ subject }) => subject.version ?? []))];
+export function programVersions({ rows, outages, features = [] }: ReportData): string[] {
+  return [
+    ...new Set([...rows, ...outages, ...features].flatMap(({ subject }) => subject.version ?? [])),
+  ];
 }
 
 /** How often each row, or each subject of a failover, was measured. */
-const roundCounts = ({ rows, outages }: ReportData): number[] => [
+const roundCounts = ({ rows, outages, features = [] }: ReportData): number[] => [
+  ...features.map(({ samples: [small] }) => small.length),
   ...rows.map(({ rounds }) => rounds.length),
   ...outages.map(({ throttles = [] }) => throttles.length),
 ];

@@ -58,9 +58,10 @@ const MEASURING = {
   rates: ['17', ', 17 due each second'],
   reads: ['17', '17 % gets'],
   distribution: ['zipfian', ', zipfian'],
-  subjects: ['tls:7', '"id":"tls:7"'],
+  subjects: ['tangaroa:7', '"id":"tangaroa:7"'],
   cluster: [directory, 'it has no client keys'],
   before: [CLONE, '"id":"before:4"'],
+  rows: ['gateway/list', '["gateway/list"]'],
   part: ['scale', '"id":"tangaroa:13"'],
   data: [DATA, 'import of data.jsonl (1 record)'],
   quick: [null, '"warmUpSeconds":2'],
@@ -119,12 +120,13 @@ test.for([
   ['--cluster a --directory b', /no use for --directory/u],
   ['overhead --subjects cometbft:4 --reads 50', /cometbft:4 is measured only with/u],
   ['receipts --subjects raft:3', /raft:3 gives no receipts/u],
+  ['features --subjects raft:3', /raft:3 is not among the subjects/u],
   ['wan --subjects etcd-api:4', /cannot delay/u],
   ['failover --subjects cometbft:4', /no leader/u],
   ['failover --kills 2 --rounds 3', /needs at least as many --kills/u],
   ['backups --in-flight 1,2', /one number/u],
   ['backups --quick --keys 5', /give one of them/u],
-  ['publish --part cost', /--part takes one of comparison, .*failover, not 'cost'/u],
+  ['publish --part cost', /--part takes one of comparison, .*features, not 'cost'/u],
   ['publish --rounds 4', /at least 5 --rounds/u],
 ] as const)('%s is refused', async ([line, message]) => {
   await expect(planOf(...line.split(' '))).rejects.toThrow(message);
@@ -151,7 +153,7 @@ test.for(['3.6.0', '3.10.1', '4.0.0-rc.1'])('publish accepts etcd %s', async (ve
   expect(rows.map(({ subject }) => subject.version)).toContain(`etcd ${version}`);
 });
 
-test.for(PART_NAMES.filter((part) => part !== 'failover'))(
+test.for(PART_NAMES.filter((part) => part !== 'failover' && part !== 'features'))(
   'the part %s of publish takes less than an hour',
   async (part) => {
     const { rows, pace } = await planOf('publish', '--part', part);

@@ -1,4 +1,5 @@
 /** Invented results of the benchmark. */
+import type { FeatureTiming } from '../../bench/features/run.ts';
 import { computeFigures } from '../../bench/figures/figures.ts';
 import { summarizeLatency } from '../../scripts/lib/figures/statistics.ts';
 import { reportView } from '../../bench/reports/view.ts';
@@ -75,6 +76,17 @@ export function rowOf(
   return { id: `${id} ${workload.id}`, subject, workload, rounds, figures: computeFigures(rounds) };
 }
 
+export function featureTimingOf(
+  subject: string,
+  id: string,
+  [small, large]: readonly [number, number],
+  othersCores = 0,
+): FeatureTiming {
+  const runs = (cpuMs: number) => [{ cpuMs, othersCores, stealCores: 0 }];
+  const info = { id: subject, label: subject, nodes: 4 };
+  return { id, unit: 'keys', size: 10, subject: info, samples: [runs(small), runs(large)] };
+}
+
 const GROWTH = {
   service: 'etcd',
   operation: HOSTILE,
@@ -123,6 +135,9 @@ export function resultOf(report: string): BenchResult {
       ...(report === 'wan' ? { links: LINKS } : {}),
       ...(report === 'backups' ? { copies: [{ subject, ...COPIES }] } : {}),
       ...(report === 'frames' ? { frames: [FRAME] } : {}),
+      ...(report === 'features'
+        ? { features: [featureTimingOf('tangaroa:4', HOSTILE, [150, 1_500])] }
+        : {}),
       ...(report === 'costs' ? { growths: [GROWTH] } : {}),
       failures: [{ where: 'row', round: 2, message: HOSTILE }],
       yardsticks: null,

@@ -24,16 +24,19 @@ const SYNCS_COUNTED = [
   ['etcd_disk_backend_commit_duration_seconds_count', 2],
 ] as const;
 
-const METHODS = loadRpcMethods();
+const METHODS = new Map(loadRpcMethods().map((one) => [`${one.service}.${one.call}`, one]));
 
 /** Finds a method of etcd's API, such as `KV.put`. The caller decodes the response only if it needs it. */
-function findMethod(name: string) {
-  const method = METHODS.find(({ service, call }) => `${service}.${call}` === name);
+export function findMethod(name: string) {
+  const method = METHODS.get(name);
   if (method === undefined) throw new Error(`etcd has no call ${name}`);
   const { path, request, response } = method;
+  const encode = (message: Readonly<Record<string, unknown>>) => request.encode(message).finish();
   return {
+    path,
+    encode,
     send: (channel: Caller, message: Readonly<Record<string, unknown>>) =>
-      channel.call(path, [request.encode(message).finish()]),
+      channel.call(path, [encode(message)]),
     read: (answer: Uint8Array): unknown => response.decode(answer),
   };
 }

@@ -114,3 +114,15 @@ export function setLowestPriority(pid: number): void {
     // that it used.
   }
 }
+
+/** The CPU time of a process's living threads. Unlike its `stat`, their scheduler statistics resolve far less than 10 ms. */
+export function sampleThreadsCpuUs(pid: number): number | null {
+  try {
+    const usOf = (thread: string) =>
+      sample(`${pid}/task/${thread}/schedstat`, (text) => Number.parseInt(text) / 1_000) ?? 0;
+    const us = readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + usOf(thread), 0);
+    return us > 0 ? us : null;
+  } catch {
+    return null;
+  }
+}
