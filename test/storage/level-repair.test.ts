@@ -306,6 +306,19 @@ test('opening a copy changes no original, not even a table whose number LevelDB 
   expect([databaseFiles(inLog()), fs.readdirSync(inLog())]).toEqual([before, names]);
 });
 
+test('a copy on another file system keeps its links to the tables, so it needs no space for them', async () => {
+  await live([['a', '1']]);
+  await live([['b', '2']]);
+  const [table, copy] = [newest(TABLE), join(directory, 'copy/log')];
+  await copyDatabaseFiles(inLog(), copy);
+  // This is what `copyDatabaseFiles` does if it cannot make a hard link.
+  const linked = table.replace(inLog(), copy);
+  fs.rmSync(linked);
+  fs.symlinkSync(table, linked);
+  expect((await live([], join(directory, 'copy'))).records).toEqual({ a: '1', b: '2' });
+  expect(fs.lstatSync(linked).isSymbolicLink()).toBe(true);
+});
+
 test('the copy of a read-only journal is writable, so that its torn end can be cut off', async () => {
   await live([['a', '1']]);
   const [journal, copy] = [newest(JOURNAL), join(directory, 'copy/log')];
