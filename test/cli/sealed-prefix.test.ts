@@ -43,6 +43,20 @@ test('Q4: without an administrator, both commands do the rest, and name the chan
   expect(await stage.do('get', 'a/1', far)).toBe('plain\n');
 });
 
+test('Q4: inside a sealed prefix, no command claims that nodes accept plain values', async () => {
+  await stage.start('old', ['node1']);
+  await stage.do('seal', 'new', '--all');
+  await stage.do('put', 'b/1', 'secret');
+  await createSealingKeyFile(stage.path('far'), 'a/');
+  const [values, made] = [
+    await stage.fail(7, 'seal', 'values', 'a/', far),
+    (await stage.run('seal', 'new', 'b/')).err,
+  ];
+  expect(values).toContain('may still use the key of a shorter prefix below a/');
+  expect(made).toContain('may still use the key of a shorter prefix below b/');
+  expect(values + made).not.toContain('plain');
+});
+
 test('a second key needs --lost, even if the sealed value follows pages of plain ones', async () => {
   await stage.start('old', ['node1']);
   const client = await stage.client('old');

@@ -5,7 +5,7 @@ import { TangaroaError } from '../../client/errors.ts';
 import { EPOCH_PROBE_COMMAND } from '../../key-value/command.ts';
 import { CliError } from '../cli-error.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
-import { describePrefix, sealingChangeCommand } from '../output/sealing.ts';
+import { describeEnclosedPrefix, describePrefix, sealingChangeCommand } from '../output/sealing.ts';
 import { extendCliRuntime } from '../runtime.ts';
 import { withClient, type CliSession } from './session.ts';
 
@@ -54,7 +54,10 @@ export async function listAsSealed(session: CliSession, prefix: string): Promise
   } catch (error) {
     const cause = toCliErrorIfKnown(error);
     if (!(cause instanceof CliError) || session.stop.aborted) throw cause;
-    const message = `nodes still accept plain values ${describePrefix(prefix)}, because this machine could not make the change: ${cause.message}`;
+    const harm =
+      describeEnclosedPrefix(prefix, sealed) ??
+      `nodes still accept plain values ${describePrefix(prefix)}`;
+    const message = `${harm}, because this machine could not make the change: ${cause.message}`;
     return new CliError('refused', message, {
       code: 'values-left',
       hint: `have the administrators run: ${sealingChangeCommand(session, prefix)}. Once that change is in force, run seal values`,
