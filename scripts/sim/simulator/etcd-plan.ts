@@ -51,7 +51,6 @@ export function randomEtcdPlan(
   const inTurn = [...fixed.honest.slice(at), ...fixed.honest.slice(0, at)];
   const servers = inTurn.slice(0, random.between(0, 2));
   const attacks = onAnswers.filter(() => fixed.attacks === null && random.chance(1, 2));
-  const hasReaders = fixed.attacks === null && fixed.honest.length < fixed.members.length;
   return {
     servers,
     // There is always a gateway, because nodes may leave and some server has to expire the leases.
@@ -63,6 +62,8 @@ export function randomEtcdPlan(
     liesAlone: fixed.attacks === null && random.chance(1, 2),
     seals: random.chance(1, 3),
     readers:
-      hasReaders && random.chance(1, 2) ? fixed.members.filter((id) => !servers.includes(id)) : [],
+      fixed.attacks === null && random.chance(3, 4)
+        ? fixed.members.filter((id) => !servers.includes(id))
+        : [],
   };
 }
