@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Random } from '../../../src/base/random.ts';
-import type { ReadableGet, ReceiptOptions } from '../../../src/client/api.ts';
+import type { OwnBytes, ReadableGet, ReceiptOptions } from '../../../src/client/api.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import type { FuzzVerdict } from '../target.ts';
@@ -58,8 +58,8 @@ async function checkWrite(
   checkFields<object>(answer ?? {}, { value, revision, existed, succeeded: existed });
 }
 
-function newValue({ cluster }: Call): Uint8Array {
-  return utf8(String(cluster.random.u32()));
+function newValue({ cluster }: Call): OwnBytes {
+  return utf8(String(cluster.random.u32())).slice();
 }
 
 const CHECKED_CALLS: Readonly<Record<string, (call: Call) => Promise<void>>> = {
