@@ -431,7 +431,18 @@ function failAllocation(length: number): void {
     throw new RangeError('Array buffer allocation failed');
   };
   vi.stubGlobal('Uint8Array', new Proxy(Uint8Array, { construct }));
-  onTestFinished(() => void vi.unstubAllGlobals());
+  // Node's encoder allocates in native code, and has an error of its own.
+  const encode = vi.spyOn(TextEncoder.prototype, 'encode').mockImplementation((text = '') => {
+    if (text.length !== length) return Buffer.from(text);
+    encode.mockRestore();
+    throw Object.assign(new Error('Memory allocation failed'), {
+      code: 'ERR_MEMORY_ALLOCATION_FAILED',
+    });
+  });
+  onTestFinished(() => {
+    vi.unstubAllGlobals();
+    encode.mockRestore();
+  });
 }
 
 type Use = (state: Context['state'], text: string) => unknown;
