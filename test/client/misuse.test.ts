@@ -175,9 +175,19 @@ const CLASSES: Readonly<Record<string, Call>> = {
 
 /**
  * State machines throw `Rejected`, with any content. With valid arguments, `startTestCluster` would start clusters.
- * Programs only catch `DiskError` and `TlsError`.
+ * Programs only catch the errors in this list.
  */
-const ELSEWHERE = ['Rejected', 'startTestCluster', 'DiskError', 'TlsError'];
+const ELSEWHERE = [
+  'Rejected',
+  'startTestCluster',
+  'BackupError',
+  'DamageError',
+  'DiskError',
+  'GenesisMismatchError',
+  'HaltedError',
+  'ListenError',
+  'TlsError',
+];
 
 /** Programs pass these to `map`, which adds arguments. */
 const FOR_MAP = ['formatRevision', 'parseRevision', 'keyText'];
@@ -242,7 +252,7 @@ const isOurs = (error: unknown): boolean =>
   error instanceof library.TangaroaError ||
   error instanceof library.KeyFileError ||
   error instanceof library.DiskError ||
-  (error as Error).name === 'BackupError';
+  error instanceof library.BackupError;
 
 test('the list below has every exported function, class and method', () => {
   expect(Object.keys(RIGHT).sort()).toEqual(Object.keys(CALLS).sort());

@@ -23,9 +23,11 @@ describe('N6: applying', () => {
       hash: entries[1]!.hash,
       timestamp: entries[1]!.header.timestamp,
       forgotten: [],
+      formerRoles: [],
       limits: [],
       sealed: [],
       isMetered: false,
+      voters: { ids: [], needed: 2 },
       requests: [
         {
           client: cluster.clients[0]!.id,

@@ -97,7 +97,7 @@ describe('the document as JSON', () => {
       'document has an unknown field "extra": the known fields are protocol, service, edition, ',
     ],
     ['protocol', 'paxos', 'document.protocol must be one of tangaroa, raft, not "paxos"'],
-    ['edition', 5, 'document.edition: this release knows no edition 5 of the etcd service'],
+    ['edition', 6, 'document.edition: this release knows no edition 6 of the etcd service'],
     ['name', 'a b', 'document.name must be 1 to 32 letters, digits, dots, hyphens and underscores'],
     ['createdMs', '1', 'document.createdMs must be a time in milliseconds, not a string'],
     ['createdMs', -1, 'document.createdMs must be a time in milliseconds, not the number -1'],

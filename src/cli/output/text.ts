@@ -1,6 +1,5 @@
 /** Formats lines, numbers and times, and prints the result of a command. */
 import { maxOf } from '../../base/collections.ts';
-import { groupDigits } from '../../base/text.ts';
 import type { CliContext } from '../command.ts';
 import type { JsonFlags } from '../flags.ts';
 import { toJson, type JsonObject } from './encode.ts';

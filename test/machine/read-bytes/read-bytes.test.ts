@@ -138,7 +138,7 @@ test('the table has every command and query', () => {
   expect(typesOf(KEY_VALUE)).toEqual(new Set(Object.keys(KEY_VALUE_OPCODES)));
   expect(typesOf(ETCD, false)).toEqual(new Set(Object.keys(ETCD_COMMAND_CODE)));
   expect(typesOf(ETCD, true)).toEqual(new Set(Object.keys(ETCD_QUERY_CODE)));
-  const internal = ['constructor', 'allocate', 'end', 'hasScans', 'closeScans'];
+  const internal = ['constructor', 'allocate', 'end', 'isQuery', 'hasScans', 'closeScans'];
   const methods = Object.getOwnPropertyNames(CustomMachineStore.prototype);
   expect(typesOf(CUSTOM)).toEqual(new Set(methods.filter((name) => !internal.includes(name))));
 });
