@@ -146,7 +146,7 @@ test('an audit finds a flipped bit, and names its file', async () => {
   await flipped(backup(), '', /^backup$/u);
 });
 
-test('B4: synced writes that look torn fail an audit, and are a warning in a restore', async () => {
+test('B4: synced writes that look torn fail an audit, and a restore needs allowLoss', async () => {
   await stage.start('old', ['node1']);
   await stage.do('put', 'written', 'acknowledged');
   await stage.stop('old', ['node1']);
@@ -163,7 +163,9 @@ test('B4: synced writes that look torn fail an audit, and are a warning in a res
   expect(await stage.fail(3, 'audit', copy)).toContain('writes were synced');
   expect(await warnings()).toEqual([expect.stringContaining('has lost its newest writes')]);
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  await restoreCluster([copy], { to: stage.path('shortened'), cluster: stage.path('old') });
+  const options = { to: stage.path('shortened'), cluster: stage.path('old') };
+  await expect(restoreCluster([copy], options)).rejects.toMatchObject({ code: 'possible-loss' });
+  await restoreCluster([copy], { ...options, allowLoss: true });
   expect(warn.mock.calls.map(([text]) => text)).toContainEqual(
     expect.stringContaining('node1: its log has lost'),
   );

@@ -109,7 +109,7 @@ function readersOf(source: string): readonly (readonly string[])[] {
 }
 
 const restoreByLibrary = (source: string): Promise<Genesis> =>
-  restore([source], { to: `${source}.new`, cluster: stage.path('old') });
+  restore([source], { to: `${source}.new`, cluster: stage.path('old'), allowLoss: true });
 
 async function expectRefusal(source: string, reason: string, exitCode = 13): Promise<void> {
   for (const command of readersOf(source))
@@ -186,7 +186,6 @@ test('every reader warns of a source from within the epoch, up to its last entry
   await restoreByLibrary(backup);
   expect(emitWarning.mock.calls).toEqual([
     [expect.stringContaining(warning), { code: 'TANGAROA_FORMER_KEYS' }],
-    [expect.stringContaining('client shop is writer'), { code: 'TANGAROA_RESTORED_CLUSTER' }],
   ]);
 });
 

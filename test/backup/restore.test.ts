@@ -90,7 +90,7 @@ test("B2, B3: the state of the user's own state machine is copied once, and rest
   await stage.do('client', 'remove', 'reader', '--key', 'admin');
   const { code, err } = await stage.run('restore', stage.path('kv'), ...to);
   expect(code).toBe(0);
-  expect(err).toMatch(/Repeat those that you still need: client reader is removed$/mu);
+  expect(err).toMatch(/were revoked after the source: reader$/mu);
   await expect(stage.start('new', ['node1'])).rejects.toMatchObject({ code: 'other-machine' });
   await stage.start('new', ['node1'], { machine });
   const heir = await stage.client('new');

@@ -9,7 +9,6 @@ import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { hideSecretKeys, holdsSecretKey } from '../../src/base/secret-text.ts';
 import { sanitize } from '../../src/base/text.ts';
-import { envVariableName } from '../../src/cli/environment.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { readCluster, readKeyFile, restore, startNode } from '../../src/library/index.ts';
 import { nativeDigest } from '../../src/platform/native-crypto.ts';
@@ -121,7 +120,10 @@ describe('the command line', () => {
       for (const option of options.filter((each) => !each.isBoolean() && !DATA.test(each.flags))) {
         const text = next();
         await check(option.flags, [...fillers, `${option.long}=${text}`], text);
-        await check(option.flags, fillers, text, { [envVariableName(option)]: text });
+        const variable = `TANGAROA_${option.name().replaceAll('-', '_').toUpperCase()}`;
+        const isService = ['start', 'gateway', 'doctor'].includes(words[0]!);
+        if (isService || /^(?:cluster|key|timeout|tls-.+)$/u.test(option.name()))
+          await check(option.flags, fillers, text, { [variable]: text });
       }
       for (const [at, argument] of registeredArguments.entries()) {
         const [usage, text] = [`<${argument.name()}>`, next()];

@@ -19,10 +19,10 @@ const pipe = (stdin: string, ...args: readonly string[]) =>
   run(args, { stdin, env: { TANGAROA_CLUSTER: stage.path('old'), TANGAROA_TIMEOUT: '1m' } });
 
 test('scan prints every key, and a receipt for a part of them needs --limit', async () => {
-  const records = Array.from({ length: 1_001 }, (_, at) => `{"key":"many/${at}","value":""}\n`);
+  const records = Array.from({ length: 2_049 }, (_, at) => `{"key":"many/${at}","value":""}\n`);
   await pipe(records.join(''), 'import', '-');
   const scan = ['scan', '--prefix=many/', '--keys-only'];
-  expect((await stage.do(...scan)).match(/\n/gu)).toHaveLength(1_001);
+  expect((await stage.do(...scan)).match(/\n/gu)).toHaveLength(2_049);
   const receipt = ['--receipt', stage.path('r.json')];
   expect(await stage.run(...scan, ...receipt)).toMatchObject({ code: 3, out: '' });
   expect(await stage.fail(0, ...scan, ...receipt, '--limit=2')).toContain('more items follow');

@@ -152,7 +152,7 @@ test(
     appendFileSync(at('node2.json'), `${line.replace('"restore":"node2"', '"restore":"node4"')}\n`);
     const third = await restore('node3');
     expect(third).toMatch(
-      /node1 signed a different restore proposal: its source ends with entry .*clients.reader.role is missing here/u,
+      /node1 signed a different restore proposal: its source ends with entry .*same epochs\.json/u,
     );
     expect(third).toContain('node4 signed a different restore proposal');
     expect(third).toContain('more signatures are needed: 1');
