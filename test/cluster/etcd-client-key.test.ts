@@ -90,9 +90,12 @@ test('W1: a removed client is reported only for a node with an etcd port, and un
   expect(await why(cluster)).not.toContain('etcd');
   await cluster.end('SIGTERM');
 
+  // As the doctor advises, because no change lists the removed key again.
+  rmSync(path.join(home, 'clients/node1.key'));
+  const renewed = await request(cluster, home);
   await cluster.spawn('node1', undefined, PORT).ready;
   expect(await why(cluster)).toContain(UNLISTED);
-  await outputOf(cluster, 'client', 'add', '--role=writer', await request(cluster, home));
+  await outputOf(cluster, 'client', 'add', '--role=writer', renewed);
   await expect.poll(() => why(cluster)).not.toContain('etcd');
 });
 

@@ -187,17 +187,12 @@ test('a node serves etcd clients as long as the cluster lists its client', async
     );
   const until = { timeout: 300_000, interval: 200 };
   expect(await reach()).toBe('served');
-  expect(await command('client', 'remove', 'node1')).toMatchObject({ code: 0 });
-  await expect.poll(reach, until).toBe('closed');
-  const joined = await command('join', cluster.dataDirectory('node1'), '--client', 'node1');
-  const request = path.join(cluster.cwd, 'client.json');
-  writeFileSync(request, joined.out);
-  expect(await command('client', 'add', '--role=writer', request)).toMatchObject({ code: 0 });
-  await expect.poll(reach, until).toBe('served');
   // P5: all users of this host have the rights of the node's client.
   const role = ['client', 'role', 'node1', 'reader,writer:acme/'];
   expect(await command(...role)).toMatchObject({ code: 0 });
   const put = (key: string) => call('kv/put', { key: base64(key) }).catch(() => null);
   await expect.poll(() => put('a'), until).toMatchObject({ code: 7 });
   expect(await put('acme/a')).toHaveProperty('header');
+  expect(await command('client', 'remove', 'node1')).toMatchObject({ code: 0 });
+  await expect.poll(reach, until).toBe('closed');
 });

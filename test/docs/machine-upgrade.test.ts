@@ -200,7 +200,9 @@ test.for([
     await expect(backup()).rejects.toThrow('no quorum has the same state');
 
     await folder.stop();
-    for (const id of NODE_NAMES) rmSync(folder.of(`cluster/${id}/state`), { recursive: true });
+    for (const id of NODE_NAMES)
+      for (const name of ['state', 'executed'])
+        rmSync(folder.of(`cluster/${id}/${name}`), { recursive: true });
     await Promise.all(NODE_NAMES.map((id) => start(id, 'first')));
     expect(await outcomeOf(writer.propose(BOOK))).toBe('taken');
     expect(await countStates(admin)).toBe(1);

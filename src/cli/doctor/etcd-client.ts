@@ -48,7 +48,7 @@ export function checkEtcdClient(
     }
     case 'no-client': {
       const text = `the cluster lists no client ${self}, so the etcd port stays closed`;
-      const advice = `list the key in ${clientKeyFile(directory, self)} with client add --role reader, or omit --etcd if this node only votes`;
+      const advice = `list the key in ${clientKeyFile(directory, self)} with client add --role reader, or omit --etcd if this node only votes. If that key was removed, first delete its file, and make a new one with join`;
       return [warningFinding(CHECK, text, advice)];
     }
     case 'other-key': {
