@@ -1,6 +1,5 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { WarningQueue } from '../../src/cli/output/warnings.ts';
 import { CliError } from '../../src/cli/cli-error.ts';
 import { importWithProgress } from '../../src/cli/commands/import.ts';
 import { importRecords, type ImportDeps } from '../../src/cli/input/pipeline.ts';
@@ -186,12 +185,7 @@ test('Ctrl-C ends an import without a quorum, and the message says where to cont
   const client = { put: abandoned } as unknown as TangaroaClient;
   const text = recordLine('a', '1') + recordLine('b', '2');
   const source = { name: 'f.jsonl', chunks: stream(text), size: null };
-  const warnings = new WarningQueue(world.err, false);
-  const importing = importWithProgress(
-    { ...world, warnings, stop: controller.signal },
-    client,
-    source,
-  );
+  const importing = importWithProgress({ ...world, stop: controller.signal }, client, source);
   await expect(importing).rejects.toMatchObject({
     exitCode: 143,
     message: 'stopped by SIGTERM',

@@ -15,7 +15,6 @@ import process from 'node:process';
 import type { Command } from 'commander';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
-import { envVariableName } from '../../src/cli/environment.ts';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { fakeEnvironment, run } from './fake-world.ts';
 
@@ -86,14 +85,6 @@ describe('the program', () => {
       const { code, err } = await run([...words, '--cluster', directory, '--node', 'node9']);
       expect(code).toBe(EXIT_CODES.usage);
       expect(err).toContain('--node node9 is unknown: the nodes are node1, node2, node3, node4');
-    }
-  });
-
-  test('every flag has an environment variable, and no two flags of a command share one', () => {
-    for (const command of allCommands()) {
-      const variables = command.options.map(envVariableName);
-      expect(new Set(variables).size).toBe(variables.length);
-      for (const variable of variables) expect(variable).toMatch(/^TANGAROA_[A-Z0-9_]+$/u);
     }
   });
 

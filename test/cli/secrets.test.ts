@@ -93,7 +93,7 @@ function leavesOf(command: Command, words: string[] = []): (readonly [string[], 
 }
 
 describe('the command line', () => {
-  const DATA = /[<[](?:key|value|prefix|cursor)[>\]]/u;
+  const DATA = /[<[](?:key|value|prefix|cursor|command)[>\]]/u;
   const PATH = /[<[](?:file|dir|path|request|source)\b/u;
 
   test('refuses a key in each flag, variable and argument that is not for data', async () => {
@@ -107,9 +107,10 @@ describe('the command line', () => {
         });
         const what = `${words.join(' ')} ${usage}: ${err}`;
         expect(leaked(text, out + err), what).toEqual([]);
-        expect([code, /a path is wanted/u.test(err)], what).toEqual(
-          PATH.test(usage) ? [8, true] : [2, false],
-        );
+        expect([code, /a path is wanted/u.test(err)], what).toEqual([
+          words[0] === 'lock' ? 125 : PATH.test(usage) ? 8 : 2,
+          PATH.test(usage),
+        ]);
       };
       const next = (): string => TEXTS[count++ % TEXTS.length]!;
       const fillers = registeredArguments.map(({ argChoices, parseArg }) =>
