@@ -112,3 +112,14 @@ test('later pages are larger, unless the caller chooses their size', async () =>
   expect(await cluster.until(sizes())).toEqual([256, 1_024, 120]);
   expect(await cluster.until(sizes(600))).toEqual([600, 600, 200]);
 });
+
+test('X2: a page that is full by size costs no status query', async () => {
+  const made = await clusterWithKeys('b');
+  const { cluster, client, write } = made;
+  await write(['a', 'x'.repeat(600_000)]);
+  const scanAll = cluster.machine.scan.bind(cluster.machine);
+  vi.spyOn(cluster.machine, 'scan').mockImplementation((start, end) => scanAll(start, end, 1));
+  const before = cluster.node(2).reads.length;
+  expect((await cluster.until(client.scanPage(RANGE))).next).not.toBeNull();
+  expect(cluster.node(2).reads.length - before).toBe(1);
+});

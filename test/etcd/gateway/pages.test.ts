@@ -103,3 +103,27 @@ test('W19: a list and a count are complete, wherever each node ends its pages', 
   expect(asked.ordered).toBe(0);
   expect(asked.polls).toBeLessThan(20);
 });
+
+test('C8: a quorum chooses the index of a large page, which f+1 voters may then read', async () => {
+  const node = await nodeWith([]);
+  const asked: unknown[] = [];
+  const ask: QuorumPoller['ask'] = async ({ query, since, isBulk, judge }) => {
+    const decoded = decodeEtcdQuery(query, 3);
+    if (!decoded.ok) throw new Error(decoded.reason);
+    asked.push([decoded.value.type, since, isBulk]);
+    const answer = { ...(await queryVoter(node, decoded.value as EtcdDataQuery)), applied: 77 };
+    return judge([answer, answer, answer], 1);
+  };
+  const state = new QuorumStateReader({
+    polls: { ask } as QuorumPoller,
+    onLearned: () => undefined,
+  });
+  const page = { keys: range('', null), at: endOfRevision(21), withValues: true, resume: null };
+  for (const limit of [500, 5])
+    await state.ask({ type: 'range', ...page, limit, isCounting: false }, null);
+  expect(asked).toEqual([
+    ['state', null, false],
+    ['range', 77, true],
+    ['range', null, false],
+  ]);
+});
