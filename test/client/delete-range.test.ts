@@ -67,7 +67,7 @@ test('after a failure, deleteRange says that keys are gone, and a second call de
     outcome: 'unknown',
     message: expect.stringMatching(
       /^some keys are gone \(at least \d+\), and it is safe to repeat/u,
-    ),
+    ) as unknown,
   });
   stopWatching();
   await cluster.until(client.deleteRange(RANGE));
