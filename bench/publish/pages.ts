@@ -44,11 +44,13 @@ export function whyUnpublishable({
       rounds: new Set(hangs.map(({ round }) => round)).size,
       samples: [...kills, ...hangs],
     })),
-    // A job's rounds share one cluster. The part has its own number of them, which `publish` never lowers.
-    ...features.map(({ id, subject, samples }) => ({
-      name: `${subject.label}, ${id}`,
+    // The features have their own number of rounds. One job is too short to show the machine's load.
+    ...[...new Set(features.map(({ subject }) => subject.label))].map((name) => ({
+      name,
       rounds: Infinity,
-      samples: samples.flat(),
+      samples: features.flatMap(({ subject, samples }) =>
+        subject.label === name ? samples.flat() : [],
+      ),
     })),
   ];
   if (failures.length > 0) return 'a measurement failed';
