@@ -98,12 +98,10 @@ describe('client', () => {
     expect(replaced.out).toBe('epoch 2: client shop has another key, and is reader\n');
     expect(replaced.err).toContain('shop may begin: copy c/genesis.json and c/epochs.json');
     await stage.out('client', 'remove', 'shop');
-    expect(await stage.out('client', 'add', '--role=reader', file)).toBe(
-      'epoch 4: client shop is reader\n',
-    );
-    await stage.out('client', 'remove', 'shop');
+    expect((await stage.run('client', 'add', '--role=reader', file)).code).toBe(3);
+    writeFileSync(file, await stage.out('join', stage.path('farther'), '--client', 'shop'));
     const written = await stage.out('client', 'add', file, '--role', 'writer');
-    expect(written).toBe('epoch 6: client shop is writer\n');
+    expect(written).toBe('epoch 4: client shop is writer\n');
   });
 
   test('P1: add refuses without a role, also for a former client, and makes no key', async () => {

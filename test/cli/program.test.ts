@@ -101,7 +101,7 @@ describe('the program', () => {
     [['start', ''], 'the argument dir is empty: is a variable unset?'],
     [['init', ''], 'the argument dir is empty'],
     [['restore', 'b', '', '--to', 'd'], 'the argument source is empty'],
-    [['get', 'a', '--cluster', ''], 'the directory name is empty'],
+    [['get', 'a', '--cluster', ''], '--cluster is empty'],
     [['put', 'caf\ufffd', 'b'], "the key 'caf\ufffd' is not UTF-8; set the terminal to UTF-8"],
     [['put', 'a', 'caf\ufffd'], 'is not UTF-8'],
     [['put', 'a', 'b', '--hex', '--base64'], 'cannot be used with'],
