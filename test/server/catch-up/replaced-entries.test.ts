@@ -64,7 +64,7 @@ test.each(['intact', 'lost'])('D6: the node serves all data if its state is %s',
   await stage.do('audit', node);
 });
 
-const restore = async () =>
+const restore = async (...flags: readonly string[]) =>
   stage.run(
     'restore',
     node,
@@ -72,13 +72,16 @@ const restore = async () =>
     stage.path('new'),
     '--key',
     'admin',
+    ...flags,
     ...(await freeAddressFlags(1)),
   );
 
 test('B4: its directory can be restored, but fails an audit', async () => {
   flipBitIn(BELOW);
   expect((await stage.run('audit', node)).code).not.toBe(0);
-  const { code, out, err } = await restore();
+  // B4: a damaged log is not complete.
+  expect((await restore()).err).toMatch(/may be incomplete.*--allow-loss/u);
+  const { code, out, err } = await restore('--allow-loss');
   expect([code, out + err]).toEqual([0, expect.stringContaining('its snapshot replaces')]);
   await expectAllData('new', stage.path('new/node1'));
 });
