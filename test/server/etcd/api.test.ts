@@ -9,7 +9,7 @@ test.for([
   const parts = {
     epochs: { configuration: { clients: [{ name: listedInLog }] } },
     knownEpochs: { configuration: { clients: [{ name: 'n2' }] } },
-    data: { self: 'n1' },
+    data: { self: 'n1', genesis: { document: { service: 'etcd' } } },
     progress: { watch: () => () => undefined },
     links: {},
     serveAt: () => undefined,
