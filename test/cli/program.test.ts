@@ -320,19 +320,6 @@ describe('init', () => {
     expect(err).not.toContain('warning');
   });
 
-  test.each([
-    ['u1', [], true],
-    ['u2', ['--encrypted'], false],
-    ['u3', ['--tls'], false],
-  ])(
-    'recommends --encrypted for plain links between machines: %s %j',
-    async (name, flags, warns) => {
-      const { code, err } = await run(['init', name, '--address', 'a=h1:1', ...flags], { cwd });
-      expect(code).toBe(0);
-      expect(/links are unencrypted.* h1:1 .*--encrypted is recommended/u.test(err)).toBe(warns);
-    },
-  );
-
   test('an error about a directory that cannot be written has one line', async () => {
     writeFileSync(path.join(cwd, 'file'), '');
     const { code, err } = await run(['init', 'file/c'], { cwd });

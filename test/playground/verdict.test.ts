@@ -8,7 +8,7 @@ import type { ProtocolName } from '../../src/wire/protocol.ts';
 
 /** The verdict at a moment, as a function, after actions that are written as in a link. */
 async function play(protocol: ProtocolName, untilMs: number, texts: readonly string[]) {
-  const link = new URLSearchParams([['seed', '41'], ...texts.map((text) => ['do', text])]);
+  const link = new URLSearchParams([['seed', '41'], ...texts.map((text): [string, string] => ['do', text])]);
   const route = parsePageRoute(link.toString());
   if (route?.type !== 'run') throw new Error('no run');
   const { setup, actions } = route;

@@ -102,7 +102,7 @@ export class TimedCluster implements LatencyModel {
     return this.world.elections.size - 1;
   }
 
-  get leader(): string | undefined {
+  get leader(): NodeId | undefined {
     return this.world.nodes.find((node) => node.up && node.status.role === 'leader')?.id;
   }
 
