@@ -8,7 +8,10 @@ import type { ProtocolName } from '../../src/wire/protocol.ts';
 
 /** The verdict at a moment, as a function, after actions that are written as in a link. */
 async function play(protocol: ProtocolName, untilMs: number, texts: readonly string[]) {
-  const link = new URLSearchParams([['seed', '41'], ...texts.map((text): [string, string] => ['do', text])]);
+  const link = new URLSearchParams([
+    ['seed', '41'],
+    ...texts.map((text): [string, string] => ['do', text]),
+  ]);
   const route = parsePageRoute(link.toString());
   if (route?.type !== 'run') throw new Error('no run');
   const { setup, actions } = route;
@@ -72,7 +75,7 @@ test('a false answer of an honest node stays in the verdict after the traitor ha
 
 test('a node that halts is harm', async () => {
   const actions = ['700 write Ana leader a 1', '900 lie n3 usurp -', WRITE];
-  expect((await play('raft', 3_000, actions))()).toContain('Honest n1 has halted for good');
+  expect((await play('raft', 3_000, actions))()).toContain('Honest n1 has halted permanently');
 });
 
 test('Tangaroa breaks, too, with more traitors than it tolerates', async () => {

@@ -111,7 +111,7 @@ export class HarmDetector implements ExecutionObserver {
     if (stopped !== undefined)
       this.#report('running', {
         name: 'a halted node',
-        text: `Honest ${stopped} has halted for good, because other nodes contradict what it has committed.`,
+        text: `Honest ${stopped} has halted permanently, because other nodes contradict what it has committed.`,
       });
     return [...this.#found.values()].filter((harm) => harm !== null);
   }
