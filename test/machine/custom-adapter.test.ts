@@ -432,8 +432,8 @@ function failAllocation(length: number): void {
   };
   vi.stubGlobal('Uint8Array', new Proxy(Uint8Array, { construct }));
   // Node's encoder allocates in native code, and has an error of its own.
-  const encode = vi.spyOn(TextEncoder.prototype, 'encode').mockImplementation((text = '') => {
-    if (text.length !== length) return Buffer.from(text);
+  const encode = vi.spyOn(TextEncoder.prototype, 'encode').mockImplementation((given = '') => {
+    if (given.length !== length) return Buffer.from(given);
     encode.mockRestore();
     throw Object.assign(new Error('Memory allocation failed'), {
       code: 'ERR_MEMORY_ALLOCATION_FAILED',
