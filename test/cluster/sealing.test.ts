@@ -112,8 +112,8 @@ test('Q4: seal values asks to be repeated until the cluster refuses plain values
   await own(`change submit ${file} --key admin`);
   expect((await keyless('get acme/a/1')).out).toBe('secret\n');
   for (const prefix of ['acme/', 'acme/a/']) {
-    const { code, err: said } = await own(`seal values ${prefix}`);
-    expect([code, said.includes('warning')]).toEqual([0, false]);
+    const again = await own(`seal values ${prefix}`);
+    expect([again.code, again.err.includes('warning')]).toEqual([0, false]);
   }
   expect(await keyless('get acme/a/1')).toMatchObject({ code: 7, out: '' });
   expect((await keyless('scan --prefix acme/a/1')).out).toMatch(/\tsealed1:/u);
