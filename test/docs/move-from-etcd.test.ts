@@ -125,6 +125,13 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       await type(`old del $'z\\xff'; old del ${long}`);
     });
 
+    test('names the remedy for a server that may only read', async () => {
+      await using reader = await RealGateway.start(cluster, 'reader');
+      await vi.waitFor(() => reader.get('none'), { timeout: 120_000, interval: 500 });
+      const output = await type(`NEW=http://${reader.address} move`, 1);
+      expect(output).toContain('tangaroa gateway --key writer');
+    });
+
     test('warns of lower revisions, until the empty cluster is restored', async () => {
       const trial = "move; new del '' --prefix";
       expect(await type(trial)).toContain('Raise the revisions');
@@ -182,13 +189,6 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       const output = await type(`${RECIPE.replace('"$OLD" "$NEW"', urls)} ${flags}`, 1);
       expect(output).toContain(message);
       expect(output).not.toMatch(/empty it|etcdctl/u);
-    });
-
-    test('names the remedy for a server that may only read', async () => {
-      await using reader = await RealGateway.start(cluster, 'reader');
-      await vi.waitFor(() => reader.get('none'), { timeout: 120_000, interval: 500 });
-      const output = await type(`NEW=http://${reader.address} move`, 1);
-      expect(output).toContain('tangaroa gateway --key writer');
     });
 
     test('does not repeat a secret that stands for the path of a key', async () => {
