@@ -64,7 +64,7 @@ test('the report of a node of the largest cluster stays as it is', async () => {
   const [node, voter, peer, culprit] = Array<string>(4).fill('n1');
   const many = Array<object>(2_000).fill({ node, voter, peer, culprit, missing: {} });
   const core = { evidence: many, suspicions: many, progress: many };
-  const lists = { links: many, diverged: many, space: many, stuckVoters: many, lateClocks: many };
+  const lists = { links: many, diverged: many, space: many, stuckVoters: many };
   const report = parseStatusReport({ core, ...lists, refused: many });
   expect(await received(JSON.stringify(report))).toEqual(report);
 });

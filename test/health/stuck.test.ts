@@ -7,7 +7,6 @@ import { viewOf } from './reports.ts';
 
 const HANGS = { rest: { diskStall: { database: 'log', forMs: 12_000 } } };
 const accuses = (forMs: number) => ({ rest: { stuckVoters: [{ node: 'node4', forMs }] } });
-const LATE = { rest: { lateClocks: [{ node: 'node4', behindMs: 60_000 }] } };
 const LOST = { missing: { node4: { forMs: 30_000 } } };
 
 test.each([
@@ -18,8 +17,6 @@ test.each([
   ],
   [{ node1: LOST, node2: LOST, node3: LOST }, 'is cut off from the other nodes'],
   [{ node1: accuses(20_000) }, null],
-  // N2: such a node uses the time of a quorum.
-  [{ node1: LATE, node2: LATE }, null],
   [{ node1: LOST }, null],
 ])('with the reports %j, node4 %s', (reports, fault) => {
   const view = viewOf({ node1: {}, node2: {}, node3: {}, node4: {}, ...reports });

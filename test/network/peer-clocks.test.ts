@@ -35,7 +35,6 @@ test('N2: a wrong clock is logged once by its own node and by the others', async
     const lines = aboutClocks(node).filter((line) => line.includes('behind'));
     expect(lines).toEqual([expect.stringMatching(text)]);
     expect(lines[0]?.includes("this node's clock is wrong")).toBe(node === beta);
-    expect(node.links.clocks.late).toMatchObject([{ node: 'beta' }]);
   }
   const announcedMs = performance.now() + beta.links.announcedClocks().get('alpha' as NodeId)!;
   expect(Math.abs(announcedMs - Date.now())).toBeLessThan(60_000);
