@@ -233,6 +233,19 @@ test('W6: at any distance and in any outage, a renewed lease lives, and another 
   );
 });
 
+test.for([
+  { seed: 451, roundTripMs: 16, atMs: 15_551, forMs: 5_465, retryMs: 5_000 },
+  { seed: 1_331, roundTripMs: 59, atMs: 14_672, forMs: 4_114, retryMs: 4_114 },
+  { seed: 1_483, roundTripMs: 286, atMs: 14_551, forMs: 4_985, retryMs: 4_985 },
+])(
+  'W6: a renewal that is repeated late saves its lease after a stall too short for the grace: %o',
+  async ({ seed, roundTripMs, ...stall }) => {
+    const outage = { ...stall, stopsReads: false };
+    const situation = { seed, roundTripMs, kept: [10, 10, 10, 10], writerAtMs: 0, outage };
+    expect((await new LeaseTable(situation).runUntil(40_000)).lost).toEqual([]);
+  },
+);
+
 test('W6: at 150 ms, a lease of a day ends in time', async () => {
   const situation = { roundTripMs: 150, left: [86_400], servers: 1 };
   const [lateMs] = (await new LeaseTable(situation).runUntil(86_410_000)).lateMs;
