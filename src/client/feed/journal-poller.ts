@@ -1,6 +1,7 @@
 /** C18: reads the change journals of the voters. */
 import { maxOf, pushAll } from '../../base/collections.ts';
 import type { KeyInterval } from '../../base/role.ts';
+import type { NodeId } from '../../consensus/model/ids.ts';
 import { encodeCommand } from '../../key-value/command.ts';
 import {
   CHANGES_BYTES_MAX,
@@ -47,6 +48,8 @@ export interface JournalRead {
 const LOST_POLLS_MAX = 2;
 
 export class JournalPoller {
+  /** The voters whose last answer showed that they have no journal, as those of 0.17.0. */
+  readonly lacking: Set<NodeId> = new Set();
   readonly #engine: ClientEngine;
 
   constructor(engine: ClientEngine) {
@@ -116,6 +119,9 @@ export class JournalPoller {
         results: readonly EncodedVoterResult[],
         faults: number,
       ): AgreedChanges | TangaroaError | typeof AWAIT_OTHERS | null => {
+        for (const result of results)
+          if (readErrorCode(result.bytes) === 'invalid-query') this.lacking.add(result.voter);
+          else this.lacking.delete(result.voter);
         // Data wins. Otherwise one liar and one restarted node would end every feed.
         const agreed = agreedChanges(results, faults, query.after);
         if (agreed !== null) return agreed;

@@ -106,6 +106,27 @@ test('C19: with voters of an earlier release, a watch reads one page, until they
   expect([await readsPageFor('3'), await readsPageFor('4')]).toEqual([true, false]);
 });
 
+test('C18: two voters of an earlier release wake no idle watch, but add to a notification of another', async () => {
+  const { cluster, client, clock, write, next } = await clusterWithKeys('a');
+  for (const node of cluster.nodes) node.watched = 'nothing changed';
+  for (const number of [1, 2])
+    Object.assign(cluster.node(number), { journalFrom: null, watched: [0] });
+  const watch = client.watch(RANGE);
+  await next(watch);
+  const update = watch.next();
+  await clock.advance(1_000);
+  const reads = cluster.node(3).reads.length;
+  await clock.advance(5_000);
+  expect(cluster.node(3).reads.length - reads).toBeLessThan(3);
+  // The next subscription follows the read at 8 s.
+  cluster.node(3).watched = [0];
+  await clock.advance(3_000);
+  const beganMs = clock.monotonicMs();
+  await write(['a', 'new']);
+  expect((await cluster.until(update)).value.items.map(lineOf)).toEqual(['a=new']);
+  expect(clock.monotonicMs() - beganMs).toBeLessThan(500);
+});
+
 test('a prefix beyond the limits ends its watch, and the error names them', async () => {
   const { cluster, client, next } = await clusterWithKeys(TWO_PAGES);
   for (const node of cluster.nodes) node.journalFrom = null;
