@@ -1,7 +1,7 @@
 /** Reads the statement in a frame, and signs the frame again with another statement, signer or key. */
 import { ByteReader } from '../../src/base/binary.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
-import { KEY_VALUE_OPCODES, NODE_OPCODES } from '../../src/base/node-codes.ts';
+import { HISTORY_OPCODES, KEY_VALUE_OPCODES, NODE_OPCODES } from '../../src/base/node-codes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { SIGNATURE_BYTES } from '../../src/consensus/model/layout.ts';
@@ -150,6 +150,7 @@ export const QUERIES: readonly string[] = [
   ...Object.keys(NODE_OPCODES),
   'get',
   'scan',
+  ...Object.keys(HISTORY_OPCODES),
   ...Object.keys(ETCD_QUERY_CODE).map((type) => `etcd ${type}`),
 ];
 
@@ -157,7 +158,8 @@ export const QUERIES: readonly string[] = [
 export function queriesIn(query: Uint8Array): readonly string[] {
   const custom = decodeCustomMachineCommand(query);
   if (custom.ok) return [`etcd ${keyOf(ETCD_QUERY_CODE, custom.value.body[0])}`];
-  const name = keyOf(NODE_OPCODES, query[0]) ?? keyOf(KEY_VALUE_OPCODES, query[0]) ?? 'unknown';
+  const name =
+    keyOf({ ...NODE_OPCODES, ...KEY_VALUE_OPCODES, ...HISTORY_OPCODES }, query[0]) ?? 'unknown';
   return [name, ...innerQueriesOf(query).flatMap(queriesIn)];
 }
 
@@ -165,6 +167,7 @@ function innerQueriesOf(query: Uint8Array): readonly Uint8Array[] {
   const outer = decodeReadQuery(query);
   if (outer.type === 'awaited') return [outer.awaited.query];
   if (outer.type === 'read-index') return [outer.query];
+  if (outer.type === 'watch') return outer.watch.watched.map((each) => each.query);
   const batch = decodeBuiltInQuery(query);
   return batch.ok && batch.value.type === 'all' ? batch.value.queries : [];
 }

@@ -144,6 +144,17 @@ export const watch = inTurn(
   calls((client) => client.put('new key', 'value'), OTHER_CLIENT, 2 * CALL_MS),
 );
 
+export const changesOfRange = reads((client) => client.changes({ prefix: 'key' }).next());
+
+export const feed = inTurn(
+  reads(async (client) => {
+    for await (const batch of client.changes({ prefix: 'new' }))
+      if (batch.changes.length > 0) return;
+  }),
+  waits(100),
+  calls((client) => client.put('new key', 'value'), OTHER_CLIENT, 2 * CALL_MS),
+);
+
 function polling(since: number | null): Call {
   const query = encodeEtcdQuery({ type: 'nothing' });
   const judge = (results: readonly unknown[], faults: number): true | null =>

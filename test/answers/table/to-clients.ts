@@ -79,6 +79,7 @@ export const TO_CLIENTS = {
       exchanges: {
         'a get': { story: story.get, to: CLIENT, query: ['all', 'get'] },
         'a scan': { story: story.scan, to: CLIENT, query: ['scan'] },
+        "a range's changes": { story: story.changesOfRange, to: CLIENT, query: ['changes'] },
         'a poll': { story: story.poll, to: CLIENT, query: ['etcd nothing'] },
         'a waiting poll': { story: story.waitingPoll, to: CLIENT, query: ['awaited'] },
         ...gatewayExchanges(CLIENT),
@@ -89,6 +90,7 @@ export const TO_CLIENTS = {
     {
       exchanges: {
         'a watch': { story: story.watch, to: CLIENT, query: ['watch'], causes: asks('get') },
+        'a feed': { story: story.feed, to: CLIENT, query: ['peek'], causes: asks('changes') },
       },
       checked: ['epoch', 'nonce', 'queryDigest', 'resultDigest'],
       free: { applied: UNUSED, prepared: UNUSED, otherAddressee: ALL_ASKED },

@@ -42,6 +42,7 @@ export const TO_NODES = {
       exchanges: {
         'a get': { story: story.get, to: FOLLOWER, query: ['all', 'get'] },
         'a scan': { story: story.scan, to: FOLLOWER, query: ['scan'] },
+        "a range's changes": { story: story.changesOfRange, to: FOLLOWER, query: ['changes'] },
         'a poll': { story: story.poll, to: FOLLOWER, query: ['etcd nothing'] },
         'a waiting poll': {
           story: story.waitingPoll,
@@ -75,6 +76,13 @@ export const TO_NODES = {
           story: story.watch,
           to: FOLLOWER,
           query: ['watch'],
+          needs: isFromNode,
+          reactionMs: 250,
+        },
+        'a feed': {
+          story: story.feed,
+          to: FOLLOWER,
+          query: ['peek'],
           needs: isFromNode,
           reactionMs: 250,
         },
