@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { restore } from '../../src/library/on-demand.ts';
 import { readGenesis } from '../../src/storage/data-directory.ts';
-import { BackupFixture } from './backup-fixture.ts';
+import { BackupFixture, freeAddressFlags } from './backup-fixture.ts';
 
 let stage: BackupFixture;
 const at = (name: string): string => stage.path(name);
@@ -51,6 +51,7 @@ const KEPT =
 test('the command and the library keep the stricter of both configurations', async () => {
   const said = await stage.fail(0, 'restore', at('kv'), '--to', at('command'));
   expect(said).toMatch(/^warning: these clients are left out.*: admin, moved and thief$/mu);
+  expect(said).toMatch(/^warning: .*below secret\/ may be plain.*seal values .*secret\/$/mu);
   using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
   await restore([at('kv')], { cluster: at('old'), to: at('library') });
   for (const directory of ['command', 'library']) {
@@ -115,4 +116,29 @@ test('parties with different epochs.json are told so, and agree once they have t
   expect(await sign('a', 'old')).toContain('that is a quorum');
   expect(await clientsOf('a')).toBe(`boss=admin ${KEPT.replace('ops=admin ', '')}`);
   expect(await clientsOf('b')).toBe(await clientsOf('a'));
+});
+
+test('an etcd node regains no right to write, and no administrator signs alone again', async () => {
+  await using etcd = new BackupFixture();
+  const flags = ['--service=etcd', '--client=node1:writer:a/', ...(await freeAddressFlags(1))];
+  await etcd.do('init', etcd.path('old'), ...flags);
+  await etcd.start('old', ['node1']);
+  await etcd.do('backup', etcd.path('kv'));
+  await etcd.do('client', 'remove', 'node1');
+  await etcd.do('client', 'add', 'second', '--role=signer');
+  await etcd.do('change', 'set', '--administrators=2');
+  const restored = async (to: string, ...more: string[]) => {
+    await etcd.do('restore', etcd.path('kv'), '--to', etcd.path(to), ...more);
+    return (await readGenesis(etcd.path(to, 'genesis.json'))).configuration;
+  };
+  const { administrators, clients } = await restored('held');
+  expect(administrators).toBe(2);
+  expect(clients.find(({ name }) => name === 'node1')?.role).toBe('reader:a/');
+  expect((await restored('lowered', '--administrators=1')).administrators).toBe(1);
+
+  // The number must not exceed the signers that remain, or nobody could change the new cluster.
+  rmSync(etcd.path('old/clients/second.key'));
+  expect((await restored('alone')).administrators).toBe(1);
+  expect((await restored('rescued', '--client=rescue:admin')).administrators).toBe(1);
+  expect((await restored('listed', '--client=second:signer')).administrators).toBe(2);
 });
