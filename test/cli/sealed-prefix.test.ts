@@ -28,9 +28,16 @@ test('Q4: an empty prefix is sealed at once, and one with values by seal values'
   );
   expect(await stage.fail(7, 'put', 'empty/a', 'plain', far)).toContain('not-sealed');
   await stage.do('change', 'set', '--sealed=empty/');
+  const output = `--output=${stage.path('change.json')}`;
+  expect(await stage.fail(3, 'change', 'set', '--sealed=empty/', output)).toContain(
+    'nothing to change',
+  );
   expect((await stage.run('seal', 'new', 'used/')).err).toContain('this only makes the key');
   await stage.do('put', 'used/b', 'plain', far);
-  await stage.do('seal', 'values', 'used/a');
+  expect(await stage.fail(0, 'seal', 'values', 'used/a')).toMatch(
+    /nodes now accept only sealed values below used\/\n.*may still be plain.*seal values .*used\/\n/u,
+  );
+  expect(await stage.fail(0, 'seal', 'values', 'used/')).not.toMatch(/now accept|still be plain/u);
   expect(await stage.fail(7, 'put', 'used/c', 'plain', far)).toContain('not-sealed');
 });
 

@@ -27,16 +27,23 @@ export async function runsOwnMachine(
   }
 }
 
+export interface ListingOutcome {
+  readonly isChanged: boolean;
+  readonly failure: CliError | null;
+}
+
+const UNCHANGED: ListingOutcome = { isChanged: false, failure: null };
+
 /**
  * Lists the prefix as sealed, with the session's key or with that of an administrator in the cluster's directory. If
  * that fails, it returns the error, because the caller must finish its other work first.
  */
-export async function listAsSealed(session: CliSession, prefix: string): Promise<CliError | null> {
+export async function listAsSealed(session: CliSession, prefix: string): Promise<ListingOutcome> {
   const { cluster, client, call, name } = session;
   // The configuration of plain Raft never changes.
-  if (cluster.genesis.document.protocol === 'raft') return null;
+  if (cluster.genesis.document.protocol === 'raft') return UNCHANGED;
   const { sealed, clients } = await client.configuration(call);
-  if (sealed.includes(prefix)) return null;
+  if (sealed.includes(prefix)) return UNCHANGED;
   const timeoutMs = Math.max(call.timeoutMs, CHANGE_TIMEOUT_MS);
   const change = async (admin: CliSession): Promise<void> => {
     const steps = admin.client.change({ type: 'set', sealed: [prefix] }, { ...call, timeoutMs });
@@ -50,7 +57,7 @@ export async function listAsSealed(session: CliSession, prefix: string): Promise
     await (isSigner
       ? change(session)
       : withClient(extendCliRuntime(session, { flags }), 'admin', change));
-    return null;
+    return { isChanged: true, failure: null };
   } catch (error) {
     const cause = toCliErrorIfKnown(error);
     if (!(cause instanceof CliError) || session.stop.aborted) throw cause;
@@ -58,10 +65,11 @@ export async function listAsSealed(session: CliSession, prefix: string): Promise
       describeEnclosedPrefix(prefix, sealed) ??
       `nodes still accept plain values ${describePrefix(prefix)}`;
     const message = `${harm}, because this machine could not make the change: ${cause.message}`;
-    return new CliError('refused', message, {
+    const failure = new CliError('refused', message, {
       code: 'values-left',
       hint: `have the administrators run: ${sealingChangeCommand(session, prefix)}. Once that change is in force, run seal values`,
       cause,
     });
+    return { isChanged: false, failure };
   }
 }
