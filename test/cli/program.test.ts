@@ -225,6 +225,7 @@ describe('init', () => {
     const told = await run(['init', 'told', '--nodes', '5'], { cwd });
     expect(told.err).toContain('4 of them are a quorum');
     expect(told.err).not.toContain(note);
+    expect((await run(['init', 'one', '--nodes', '1'], { cwd })).err).toContain('1 node in one\n');
   });
 
   test('dev refuses data of another protocol', async () => {

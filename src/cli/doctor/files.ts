@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
-import { formatList, shellQuote } from '../../base/text.ts';
+import { formatList, pluralize, shellQuote } from '../../base/text.ts';
 import { systemClock } from '../../platform/clock.ts';
 import { removeStaleTemporaries } from '../../platform/make-directory.ts';
 import { readOwnClientOptions, whyClientLacksTlsCert } from '../../network/cluster-directory.ts';
@@ -79,7 +79,7 @@ async function judgeFiles(
         ? warningFinding('files', epochsDamage, 'the node starts without this file')
         : okFinding(
             'files',
-            `${self}, of a cluster of ${known.configuration.members.length} nodes`,
+            `${self}, of a cluster of ${pluralize(known.configuration.members.length, 'node')}`,
           );
   }
 }
