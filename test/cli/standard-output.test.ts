@@ -1,11 +1,13 @@
 /** @module-tag long */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { EXIT_CODES } from '../../src/cli/exit-codes.ts';
 import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
+import { BackupFixture } from '../backup/backup-fixture.ts';
 import { skipWithout } from '../support/capabilities.ts';
 
 test('output that cannot be written is an error, because a backup on a full disk is incomplete', () => {
@@ -36,4 +38,23 @@ test('it is also an error if only the last chunk does not fit', ({ skip }) => {
   rmSync(directory, { recursive: true });
   expect(stderr).toMatch(/^tangaroa: cannot write standard output: .*\(EFBIG\)/u);
   expect(status).toBe(EXIT_CODES.environment);
+});
+
+test('a command whose messages nobody reads does its work, and keeps its exit code', async () => {
+  await using stage = await BackupFixture.make(1);
+  await stage.start('old', ['node1']);
+  const withoutReader = async (...words: string[]): Promise<unknown> => {
+    // A timeout without a unit causes a warning before the work.
+    const args = [CLI_MAIN_PATH, ...words.toSpliced(1, 0, '--timeout=100')];
+    const env = { TANGAROA_CLUSTER: stage.path('old') };
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
+    child.stderr.destroy();
+    return (await once(child, 'exit'))[0];
+  };
+  expect(await withoutReader('put', 'a', 'stored')).toBe(0);
+  expect(await stage.do('get', 'a')).toBe('stored\n');
+  expect(await withoutReader('get', 'missing')).toBe(EXIT_CODES['not-found']);
+  expect(await withoutReader('lock', 'b', '--', process.execPath, '-e', 'process.exit(42)')).toBe(
+    42,
+  );
 });
