@@ -51,6 +51,7 @@ export const SEED_RUNS = [
   { name: 'progress seeds', flags: ['--progress'], usual: 16, full: 100 },
   { name: 'covert seeds', flags: ['--covert'], usual: 24, full: 300 },
   { name: 'lock seeds', flags: ['--locks'], usual: 6, full: 60 },
+  { name: 'feed seeds', flags: ['--feeds'], usual: 4, full: 60 },
   { name: 'seeds with versions', flags: ['--versions'], usual: 8, full: 200 },
   // Nine consecutive seeds have each pending operation once. Each takes a minute.
   { name: 'schedules by term', flags: ['--terms=3'], usual: 2, full: 9 },
