@@ -63,7 +63,8 @@ test('a cluster continues without one of four nodes, but acknowledges nothing wi
   expect(await cluster.run(['put', 'a', '1'])).toMatchObject({ code: 0 });
   await cluster.end('SIGKILL', 'node3');
   const refused = await cluster.run(['put', 'a', '2', '--timeout', '2s', '--json']);
-  expect(refused).toMatchObject({ code: 6, out: '' });
+  // Two nodes have the write, so it is in doubt.
+  expect(refused).toMatchObject({ code: 11, out: '' });
   const { error } = JSON.parse(refused.err) as { error: { code: string; message: string } };
   expect(error.code).toBe('no-quorum');
   for (const id of ['node3', 'node4']) expect(error.message).toContain(`${id} at 127.0.0.1:`);
