@@ -59,8 +59,7 @@ export interface ScriptNode {
   encodeResult(result: Plain<KeyValueResult, Uint8Array | string>): Uint8Array;
   /**
    * Replaces each result in the reply to a write or a read, or keeps it if `change` returns nothing. `command` is the
-   * command or query that the result answers; null if it is none of the key-value store. A second parameter with a
-   * default value keeps that value.
+   * command or query that the result answers; null if it is none of the key-value store.
    */
   mapResults(
     reply: Reply,

@@ -1,4 +1,4 @@
-/** Verified data has a type of its own (convention 2 in docs/architecture.md). */
+/** Verified data has a type of its own (convention 2 in docs/CONTRIBUTING.md). */
 declare const verified: unique symbol;
 
 /**

@@ -68,7 +68,7 @@ test.for<Partial<SimCatchUpPlan>>([
   { incident: 'election' },
   { incident: 'crash of another voter' },
   { incident: 'silent peer' },
-  // At 60 %, a learner misses the bound on this link (docs/measurements.md).
+  // At 60 %, a learner misses the bound on this link (F7).
   { absence: 'new learner', loadPercent: 50 },
   { backupEveryMs: 2_000, absenceMs: 8_000 },
 ])('F7, K4: a node catches up over 8 Mbit/s: %o', async (changes) => {
