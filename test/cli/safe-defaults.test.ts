@@ -1,6 +1,6 @@
 /** L1, W1, P1: what `init` and `restore` choose, and what `doctor` says about other choices. No remote node is started. */
-import { readFileSync } from 'node:fs';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { cpSync, readFileSync } from 'node:fs';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { formatHint } from '../../src/base/hint.ts';
 import {
   checkUnsafeSettings,
@@ -88,6 +88,42 @@ test(
     });
     expect(configuration.encrypted).toBe(true);
     expect(configuration.clients.find(({ name }) => name === 'node1')?.role).toBe('reader');
+  },
+);
+
+test(
+  'L1: a restore keeps plain links only if the whole directory shows that there was no authority',
+  { tags: 'long' },
+  async () => {
+    await stage.do('init', stage.path('old'), ...(await freeAddressFlags(1)));
+    await stage.start('old', ['node1']);
+    await stage.do('backup', stage.path('backup'));
+    await stage.do(
+      'restore',
+      stage.path('backup'),
+      '--to',
+      stage.path('far'),
+      REMOTE,
+      '--unencrypted',
+    );
+    for (const file of ['genesis.json', 'clients/admin.key'])
+      cpSync(stage.path('far', file), stage.path('rest', file));
+    const log = stage.path('far/node1');
+    const links = async (to: string, cluster: string, ...flags: string[]): Promise<string> => {
+      const words = [log, '--to', stage.path(to), '--cluster', stage.path(cluster), ...flags];
+      const said = await stage.fail(0, 'restore', ...words);
+      const isEncrypted = summary(to).startsWith('encrypted');
+      expect(said.includes('whether the old cluster had TLS')).toBe(isEncrypted);
+      return isEncrypted ? 'encrypted' : 'plain';
+    };
+    expect(await links('whole', 'far')).toBe('plain');
+    expect(await links('partial', 'rest')).toBe('encrypted');
+    expect(await links('lost', 'nowhere', '--client=admin:admin')).toBe('encrypted');
+    expect(await links('asked', 'rest', '--unencrypted')).toBe('plain');
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    await restore([log], { cluster: stage.path('rest'), to: stage.path('library') });
+    expect(summary('library')).toMatch(/^encrypted/u);
+    expect(warn.mock.calls.join()).toContain('whether the old cluster had TLS');
   },
 );
 
