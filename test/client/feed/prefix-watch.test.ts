@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
+import type { ReadablePage } from '../../../src/client/api.ts';
 import { Mirror } from '../../../src/client/feed/mirror.ts';
 import { decodeHistoryAnswer, encodeHistoryAnswer } from '../../../src/key-value/history-query.ts';
 import { FakeCluster } from '../fake-cluster.ts';
@@ -113,7 +114,7 @@ test('C18: two voters of an earlier release wake no idle watch, but add to a not
     Object.assign(cluster.node(number), { journalFrom: null, watched: [0] });
   const watch = client.watch(RANGE);
   await next(watch);
-  const update = watch.next();
+  const update: Promise<IteratorResult<ReadablePage, void>> = watch.next();
   await clock.advance(1_000);
   const reads = cluster.node(3).reads.length;
   await clock.advance(5_000);
@@ -123,7 +124,7 @@ test('C18: two voters of an earlier release wake no idle watch, but add to a not
   await clock.advance(3_000);
   const beganMs = clock.monotonicMs();
   await write(['a', 'new']);
-  expect((await cluster.until(update)).value.items.map(lineOf)).toEqual(['a=new']);
+  expect((await cluster.until(update)).value?.items.map(lineOf)).toEqual(['a=new']);
   expect(clock.monotonicMs() - beganMs).toBeLessThan(500);
 });
 
