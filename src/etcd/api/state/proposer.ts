@@ -10,7 +10,6 @@ import { TangaroaError } from '../../../client/errors.ts';
 import {
   decodeCommandResult,
   encodeEtcdCommand,
-  NO_RENEWAL,
   type EtcdCommandResult,
   type UnsplitEtcdCommand,
 } from '../../machine/command.ts';
@@ -175,8 +174,8 @@ export class CommandProposer {
       const done = decodeCommandResult(result);
       if (!done.ok)
         throw new EtcdError('INTERNAL', `etcdserver: unreadable result: ${done.reason}`);
-      // W6: the answer comes before the commit, which can stall. No read needs to wait for an empty command.
-      const isEmpty = command.type === 'end' && command.renewed === NO_RENEWAL;
+      // W6: the answer comes before the commit, which can stall. No read needs to wait for an expiry that ended nothing.
+      const isEmpty = command.type === 'end' && isPatient && done.value.steps.length === 0;
       if (!isEmpty) this.#state.wrote(Number(index), done.value.revision);
       return done.value;
     } catch (error) {
