@@ -123,7 +123,9 @@ test(
     using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
     await restore([log], { cluster: stage.path('rest'), to: stage.path('library') });
     expect(summary('library')).toMatch(/^encrypted/u);
-    expect(warn.mock.calls.join()).toContain('whether the old cluster had TLS');
+    expect(warn.mock.calls.map(([text]) => text).join()).toContain(
+      'whether the old cluster had TLS',
+    );
   },
 );
 
