@@ -43,6 +43,7 @@ test('P5: a node that is behind denies a removed client', async () => {
         .on('error', reject)
         .end(JSON.stringify({ key: btoa('a'), serializable: true }));
     });
-  expect(await statusOf('admin')).toBe(200);
+  // W11: a listed client is admitted, and then waits in vain for a quorum.
+  expect(await statusOf('admin')).toBe(503);
   expect(await statusOf('acme')).toBe(403);
 });
