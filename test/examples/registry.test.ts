@@ -37,7 +37,7 @@ test('companies publish their own packages, and read all of them', { tags: 'long
   expect(await run('gamma list')).toBe('acme/large@1.0\nbeta/parser@1.0');
   expect(await run('gamma list acme')).toBe('acme/large@1.0');
 
-  expect(await run('delta list')).toMatch(/^failed: [^\n]*delta\.key[^\n]*$/u);
+  expect(await run('delta list')).toMatch(/^failed: [^\n]*one of acme, admin, beta, gamma$/u);
   expect(await run('acme publish acme/x@1.0 missing')).toMatch(/^failed: [^\n]*missing[^\n]*$/u);
   expect(await run('acme show parser')).toContain('"parser" is no name such as acme/parser@1.0');
   expect(await run('acme')).toContain('usage: registry.js');
