@@ -119,7 +119,7 @@ export class Installation implements AsyncDisposable {
       readonly clients: readonly Record<string, string>[];
     };
     const readers = nodes.filter((at) =>
-      clients.some(({ name, role }) => name === `n${at}` && role === 'reader'),
+      clients.some(({ name, role }) => name === `n${at}` && role?.startsWith('reader')),
     );
     await this.followForEach('etcd', 'client role', readers);
     await this.followForEach('etcd', 'TANGAROA_ETCD', nodes);

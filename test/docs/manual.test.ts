@@ -46,13 +46,13 @@ async function copyWithFailure(page: string, recipe: string): Promise<void> {
   await operator.type(recipe.slice(recipe.indexOf('(for')).replace('1 2 3 4', '2 3 4'));
 }
 
-/** The steps of "Switch to the new cluster" that follow the copy. */
-async function startRestored(): Promise<void> {
+/** The steps of "Switch to the new cluster" that follow the copy. `replaced` have left the old cluster after its backup. */
+async function startRestored(replaced: readonly number[] = []): Promise<void> {
   await site.onEach(FOUNDERS, operator.recipe('backups', 'systemctl enable'));
   site.voters = FOUNDERS;
   await site.expectMembers();
   await site.follow('backups', '--from');
-  await site.followEtcdLinks('backups#Switch to the new cluster');
+  await site.followEtcdLinks('backups#Switch to the new cluster', replaced);
   await site.onEach(FOUNDERS, `rm -r ${DATA}.old`);
   await expectAllServed();
 }
@@ -254,7 +254,7 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     await expect(site.follow('backups', 'scp -rp new/')).rejects.toThrow('File exists');
     await site.onEach([...FOUNDERS, 5], operator.recipe('backups', 'systemctl disable'));
     await copyWithFailure('backups', operator.recipe('backups', 'scp -rp new/'));
-    await startRestored();
+    await startRestored([2]);
     expect(await site.get('fruit/apple')).toBe('good');
     await site.expectToleratesFault();
   });
