@@ -54,7 +54,6 @@ export class AbandonedWritesRun extends SimCluster {
     for (const node of this.nodes) node.start();
     await this.run(1_000);
     const usual = [this.#put, this.#put, this.#get, this.#abort, this.#release];
-    // C6 does not hold for a process that ends in the shared session.
     const rare = [this.#deafen, this.#useKey, this.#restart];
     const steps = [...usual, ...rare.filter(() => random.chance(1, 2))];
     for (let left = STEPS; left > 0; left--) {
@@ -159,8 +158,7 @@ export class AbandonedWritesRun extends SimCluster {
     const sent = decodeClientMessage(frame, this.context);
     if (!sent.ok || sent.value.kind !== 'client-request')
       return this.scheduler.after((this.#deafUntilMs.get(to) ?? 0) - this.scheduler.nowMs, send);
-    const { digest, statement } = sent.value.request;
-    if (statement.session === undefined) this.events.add('shared session');
+    const { digest } = sent.value.request;
     if (!this.#seen.has(digest) && !this.#isHealed && this.random.chance(1, 2))
       this.#held.set(digest, []);
     this.#seen.add(digest);

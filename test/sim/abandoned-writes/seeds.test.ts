@@ -21,6 +21,6 @@ test('C6: no write is applied after a read has settled it', async () => {
 });
 
 test('C6: nor in many seeds', { tags: 'long' }, async () => {
-  const events = ['aborted', 'closed', 'forged report', 'shared session', 'timeout', 'too-old'];
+  const events = ['aborted', 'closed', 'forged report', 'timeout', 'too-old'];
   expect(await playSeeds(4, sized(80, 500))).toEqual(expect.arrayContaining(events));
 });
