@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { Random } from '../../src/base/random.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
-import * as machineEntries from '../../src/replica/machine-entry.ts';
+import { EntryExecutor } from '../../src/machine/executor.ts';
 import type { ConfigurationChanger } from '../../scripts/sim/simulator/changes/next-change.ts';
 import { replaceVoters } from '../../scripts/sim/simulator/changes/next-node-change.ts';
 import { InvariantViolation } from '../../scripts/sim/simulator/checkers/checker.ts';
@@ -113,11 +113,15 @@ test(
   'negative control: a calm seed fails if entries are not metered',
   { tags: 'long' },
   async () => {
-    const { toEntryToExecute } = machineEntries;
-    vi.spyOn(machineEntries, 'toEntryToExecute').mockImplementation((...all) => ({
-      ...toEntryToExecute(...all),
-      isMetered: false,
-    }));
+    for (const name of ['execute', 'apply'] as const) {
+      const real = Reflect.get(EntryExecutor.prototype, name) as EntryExecutor['apply'];
+      vi.spyOn(EntryExecutor.prototype, name).mockImplementation(function (
+        this: EntryExecutor,
+        ...[entry, executed]: Parameters<EntryExecutor['apply']>
+      ) {
+        return real.call(this, { ...entry, isMetered: false }, executed);
+      });
+    }
     const running = runSeed(43, NODE_RUNTIME, { ...NO_PLAN_OVERRIDES, mode: { name: 'calm' } });
     await expect(running).rejects.toThrow('calm: one entry or query stalls');
   },
