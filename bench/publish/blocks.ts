@@ -136,7 +136,7 @@ function headline(rows: readonly MeasuredRow[], cores: number): string {
       )?.figures[key],
     );
   return [
-    `With four nodes and their clients on ${cores} cores, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
+    `With four nodes and their clients on ${cores} cores, over unencrypted links, a put takes ${figure(1, 1, 'p50Ms')} ms. One client that batches writes`,
     `${figure(256, 1, 'perSecond')} puts a second, and 64 clients with one put each write ${figure(64, 64, 'perSecond')}.`,
     `Depending on [the load](docs/measurements.md#beside-plain-raft-etcd-and-cometbft), Tangaroa reaches ${describeShareRange(rows, PLAIN_PAIR)} of the throughput of our own plain Raft.`,
     `It reaches ${describeShareOfEtcd(rows)}.`,
