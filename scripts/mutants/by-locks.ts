@@ -22,6 +22,8 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
   {
     ...SEEDS,
     name: 'renewal-without-guard',
+    // In few seeds does a renewal arrive after another holder has taken over.
+    seeds: 30,
     why: "a former holder does not renew its successor's lock",
     edits: [['if: [this.guard(token), { key', 'if: [{ key']],
   },

@@ -108,3 +108,24 @@ test('C6: no abandoned write is executed once it is settled', () => {
   for (let seed = 1; seed <= sized(2_000, 50_000); seed++) voided += play(seed);
   expect(voided).toBeGreaterThan(1_000);
 });
+
+test('C6: a session that is lost while it asks for free numbers waits for its outstanding requests', () => {
+  let ids = 0;
+  const session = new ClientProcessSession({
+    identity: { client: { role: 'writer' } },
+    clock: { wallMs: () => 1 },
+    randomBytes: (length: number) => new Uint8Array(length).fill(++ids),
+  } as unknown as ClientProcessSessionDeps);
+  session.open(0n, undefined);
+  const first = session.takeNumbers(1);
+  const [second, third] = [1, 2].map(() => session.takeNumbers(1, first.first));
+  session.onVoid('superseded');
+  expect(session.nextStep(second!.first)).toBe('open');
+  session.onVoid('too-old');
+
+  // No request of a new session could void the third one, if the program abandoned it later.
+  expect(session.open(0n, third!.first)).toBe(false);
+  expect(session.id).toBe(first.session);
+  expect(session.open(0n, undefined)).toBe(true);
+  expect(session.id).not.toBe(first.session);
+});
