@@ -3,9 +3,10 @@
  *
  * @module-tag long
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { clientError } from '../../../src/client/error-messages.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import { QuorumTime } from '../../../src/replica/quorum-time.ts';
 import { HOP_MS, requestDelay } from '../timed-cluster.ts';
 import { KEY, startLockCluster, ttlMs } from './lock-cluster.ts';
 
@@ -111,6 +112,8 @@ test('by default, a holder keeps its lock although each write is delayed by 7 s'
 describe("a leader that shifts the log's time (N2)", () => {
   /** The leader dates the acquisition as early as voters accept, less `marginMs`, and later entries as late. */
   async function shiftTime(ttl: number | undefined, marginMs = 100) {
+    // A traitor does not adopt the quorum's time, and the other clocks are right.
+    vi.spyOn(QuorumTime.prototype, 'correct').mockImplementation((now) => now);
     const cluster = await startLockCluster();
     const { sim, a, b, until } = cluster;
     const { clockDriftMs, requestTimeoutMs } = sim.world.genesis.configuration.parameters;
