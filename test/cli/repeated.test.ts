@@ -201,11 +201,11 @@ const TABLE: readonly Row[] = [
     corrected: ['backup @backup --key reader'],
   },
   {
-    line: 'restore @backup --to @new --address a=$C',
+    line: 'restore @backup --to @new --address a=$C --allow-faults 0',
     effect: async () => [json('new/genesis.json').name, await hasEmptyLog(stage.path('new/a'))],
     first: ['tangaroa', false],
     repeated: 'is refused',
-    corrected: ['restore @backup --to @new --address a=$C --name shop'],
+    corrected: ['restore @backup --to @new --address a=$C --allow-faults 0 --name shop'],
   },
   {
     before: () => save('party.json', 'join @party --address $C'),
@@ -383,9 +383,9 @@ test('a change that names a key which its node has discarded is shown as waiting
 test('the table has every command that changes something', async () => {
   const readers = `doctor,status,why,explain,member list,client list,change show,evidence list,evidence show,\
 evidence verify,evidence watch,receipt verify,get,scan,export,watch,audit,keys show,keys check,cert issue,completion`;
-  // Servers have their tests in test/cluster. An increment or transaction is meant to apply each time (C2 covers
+  // Servers have their tests in test/cluster. An increment, transaction or lock is meant to apply each time (C2 covers
   // retries), and `evidence export` only creates a file that must not exist.
-  const others = 'dev,start,gateway,increment,txn,evidence export';
+  const others = 'dev,start,gateway,increment,txn,lock,evidence export';
   const namesOf = ({ commands }: Command): string[] =>
     commands.flatMap((each) =>
       each.commands.length === 0
