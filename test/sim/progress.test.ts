@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
 import type { SimCluster } from '../../scripts/sim/simulator/cluster.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
@@ -20,15 +20,23 @@ const FIXED = {
   without: ['snapshots', 'programs', 'rogue-clients'],
 } as const;
 
-/** A seed in which the traitor leads first. */
-const SEED = Array.from({ length: 100 }, (_, seed) => seed).find((seed) => {
-  const { traitors, progress } = randomSimPlan(seed, FIXED);
-  return traitors[0]?.node === 0 && progress?.absent === null && progress.slow === null;
-})!;
+/** A seed in which the traitor leads first, and loses its term while a request waits. Only then do the timeouts grow (S3). */
+async function findSeed() {
+  for (let seed = 0; seed < 100; seed++) {
+    const { traitors, progress } = randomSimPlan(seed, FIXED);
+    if (traitors[0]?.node !== 0 || progress?.absent !== null || progress.slow !== null) continue;
+    const { tallies } = await runSeed(seed, NODE_RUNTIME, FIXED);
+    if (tallies['timeouts halved'] !== 0) return seed;
+  }
+  throw new Error('the timeouts fall in no seed');
+}
+
+let foundSeed: number;
+beforeAll(async () => void (foundSeed = await findSeed()));
 
 /** After every event, `harm` changes the state of each honest core. */
 function run(harm: (s: TangaroaState) => unknown) {
-  return runSeed(SEED, NODE_RUNTIME, FIXED, (world: SimCluster) => {
+  return runSeed(foundSeed, NODE_RUNTIME, FIXED, (world: SimCluster) => {
     world.watch = () => {
       for (const { core } of world.honestNodes)
         if (core?.protocol === 'tangaroa') harm(core.core.state);
