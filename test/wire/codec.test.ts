@@ -6,13 +6,25 @@ import { codecs, mutatedBytes } from './codecs.ts';
 const RUNS = 30;
 const additionalBytes = fc.uint8Array({ minLength: 1, maxLength: 9 });
 
-describe.each(codecs)('one canonical form: $name', ({ sample, decode }) => {
+/**
+ * K3, A9: Checkpoints, or the mark of a metered batch, may follow a list of requests. So one such payload can begin with
+ * another. The entry's header has the digest of the whole payload.
+ */
+const HAS_OPTIONAL_END = 'payload of kind batch';
+
+describe.each(codecs)('one canonical form: $name', ({ name, sample, decode }) => {
   test('an encoded value decodes to the same value, which has the same bytes; fewer or more bytes are refused', () => {
     fc.assert(
       fc.property(sample, fc.nat(), additionalBytes, ({ value, bytes }, cut, more) => {
         expect(decode(bytes)).toEqual({ ok: true, value: { value, bytes } });
-        expect(decode(bytes.subarray(0, cut % bytes.length)).ok).toBe(false);
-        expect(decode(Uint8Array.of(...bytes, ...more)).ok).toBe(false);
+        for (const other of [
+          bytes.slice(0, cut % bytes.length),
+          Uint8Array.of(...bytes, ...more),
+        ]) {
+          const decoded = decode(other);
+          if (decoded.ok && name === HAS_OPTIONAL_END) expect(decoded.value.bytes).toEqual(other);
+          else expect(decoded.ok).toBe(false);
+        }
       }),
       { numRuns: RUNS },
     );
