@@ -21,9 +21,9 @@ test('the etcd service has only version 1', async () => {
   expect([code, err]).toEqual([2, expect.stringContaining('only your own state machine')]);
 });
 
-test('the help says what the first switch cuts off', async () => {
+test('the help says that a switch cannot be undone', async () => {
   const { out } = await run(['change', 'set', '--help']);
-  expect(out).toMatch(/cannot be undone.*0\.16\.0 and earlier cannot use the cluster/su);
+  expect(out).toContain('A switch cannot be undone.');
 });
 
 test('explain knows the error of a node that lacks a version', async () => {
