@@ -6,7 +6,7 @@ import type { PeerMessage } from '../../src/consensus/model/message.ts';
 import { deriveKeyPair } from '../../src/platform/native-crypto.ts';
 import { keyValueMachine } from '../../src/key-value/machine.ts';
 import { openExecutor } from '../../src/machine/executor.ts';
-import { JOURNAL_SIZES } from '../../src/machine/journal/change-journal.ts';
+import { RECENT_CHANGES_SIZES } from '../../src/machine/recent-changes/table.ts';
 import type { ReplicaHost } from '../../src/replica/host.ts';
 import type { Clock, Links } from '../../src/replica/ports.ts';
 import {
@@ -86,7 +86,7 @@ export async function createNode(
     digest: context.digest,
     machine: service,
     queryLimit: undefined,
-    journal: { sizes: JOURNAL_SIZES, monotonicMs: () => clock.now().monotonicMs },
+    recentChanges: { sizes: RECENT_CHANGES_SIZES, monotonicMs: () => clock.now().monotonicMs },
   });
   const keys = NodeKeys.inMemory(self, deriveKeyPair(cluster.secretKeys.get(self) as Uint8Array));
   const data = {

@@ -38,8 +38,8 @@ const REPEATS_EXECUTED = mutant(
   ],
 );
 
-const ONE_JOURNAL_TRUSTED = mutant(
-  'one-journal-trusted',
+const ONE_FEED_ANSWER_TRUSTED = mutant(
+  'one-feed-answer-trusted',
   'C18',
   'a client accepts changes only if f+1 voters report the same ones',
   [
@@ -211,7 +211,7 @@ const CLIENTS: readonly AttackPair[] = [
   },
   ...['omit-changes', 'forge-changes', 'reorder-changes'].map((attack) => ({
     attack,
-    mutant: ONE_JOURNAL_TRUSTED,
+    mutant: ONE_FEED_ANSWER_TRUSTED,
     harm: FALSE_ANSWER,
     guarantees: ['A feed yields every change'],
   })),

@@ -1,7 +1,11 @@
 /** Reads the statement in a frame, and signs the frame again with another statement, signer or key. */
 import { ByteReader } from '../../src/base/binary.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
-import { HISTORY_OPCODES, KEY_VALUE_OPCODES, NODE_OPCODES } from '../../src/base/node-codes.ts';
+import {
+  RECENT_CHANGES_OPCODES,
+  KEY_VALUE_OPCODES,
+  NODE_OPCODES,
+} from '../../src/base/node-codes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import type { ClientId, NodeId } from '../../src/consensus/model/ids.ts';
 import { SIGNATURE_BYTES } from '../../src/consensus/model/layout.ts';
@@ -150,7 +154,7 @@ export const QUERIES: readonly string[] = [
   ...Object.keys(NODE_OPCODES),
   'get',
   'scan',
-  ...Object.keys(HISTORY_OPCODES),
+  ...Object.keys(RECENT_CHANGES_OPCODES),
   ...Object.keys(ETCD_QUERY_CODE).map((type) => `etcd ${type}`),
 ];
 
@@ -159,7 +163,8 @@ export function queriesIn(query: Uint8Array): readonly string[] {
   const custom = decodeCustomMachineCommand(query);
   if (custom.ok) return [`etcd ${keyOf(ETCD_QUERY_CODE, custom.value.body[0])}`];
   const name =
-    keyOf({ ...NODE_OPCODES, ...KEY_VALUE_OPCODES, ...HISTORY_OPCODES }, query[0]) ?? 'unknown';
+    keyOf({ ...NODE_OPCODES, ...KEY_VALUE_OPCODES, ...RECENT_CHANGES_OPCODES }, query[0]) ??
+    'unknown';
   return [name, ...innerQueriesOf(query).flatMap(queriesIn)];
 }
 

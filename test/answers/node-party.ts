@@ -22,7 +22,7 @@ import type { NodeStorage } from '../../src/storage/node-storage.ts';
 import { formatGenesis } from '../../src/wire/genesis.ts';
 import type { Announcement } from '../../src/wire/link-frame.ts';
 import { keyValueAndEtcdMachine } from '../../scripts/sim/simulator/combined-machine.ts';
-import { ROOMY_JOURNAL } from '../../scripts/sim/simulator/journal-sizes.ts';
+import { ROOMY_RECENT_CHANGES } from '../../scripts/sim/simulator/recent-changes-sizes.ts';
 import { DEFAULT_SNAPSHOT_SIZES } from '../../src/replica/snapshots/ports.ts';
 import {
   ed25519,
@@ -70,7 +70,7 @@ export class NodeParty {
       wallMs: () => clock.now().wallMs,
       onWrite: (key) => layout.written(key),
       queryLimit: undefined,
-      journal: { sizes: ROOMY_JOURNAL, monotonicMs: () => clock.now().monotonicMs },
+      recentChanges: { sizes: ROOMY_RECENT_CHANGES, monotonicMs: () => clock.now().monotonicMs },
     });
     const loaded = await openNodeLog(data, { machine, context });
     const links = party.#links();

@@ -109,7 +109,7 @@ const RELATIONS: readonly (readonly [string, boolean])[] = [
     "L2: the reserves and all budgets of clients fit a node's memory",
     limits.runtimeReserveBytes +
       limits.levelDbReserveBytes +
-      limits.journalReserveBytes +
+      limits.recentChangesReserveBytes +
       limits.garbageReserveBytes +
       limits.connectionBuffersBytesMax +
       2 * limits.inboxBytesMax +

@@ -9,7 +9,7 @@ import {
   KeyValueModel,
   type KeyValueModelOutcome,
 } from '../../scripts/sim/simulator/checkers/model.ts';
-import { FakeJournal } from './fake-journal.ts';
+import { FakeRecentChanges } from './fake-recent-changes.ts';
 
 export interface FakeExecutionResult {
   readonly index: number;
@@ -18,7 +18,7 @@ export interface FakeExecutionResult {
 
 export class FakeMachine extends KeyValueModel {
   index = 1;
-  readonly journal = new FakeJournal();
+  readonly recentChanges = new FakeRecentChanges();
   /** The number of commands in each executed request. */
   readonly bundles: number[] = [];
   /** The size limit for the results of a batched request. Further commands get no answer. */
@@ -43,7 +43,7 @@ export class FakeMachine extends KeyValueModel {
     const [outcome] = this.applyEntry([request], [], this.index + 1) as [KeyValueModelOutcome];
     if (outcome.index === this.index + 1) {
       this.index++;
-      this.journal.add(this.index, this.written);
+      this.recentChanges.add(this.index, this.written);
       this.bundles.push(commands.length);
     }
     return this.#encoded(outcome);

@@ -21,7 +21,7 @@ function start(cluster: RealCluster, ...words: readonly string[]) {
   return run;
 }
 
-/** Loses the journal, and the changes of `write`, while a command is suspended. */
+/** Loses the recent changes, and the changes of `write`, while a command is suspended. */
 async function loseHistory(
   cluster: RealCluster,
   { child }: ReturnType<typeof start>,

@@ -8,7 +8,7 @@ import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type {
-  HISTORY_OPCODES,
+  RECENT_CHANGES_OPCODES,
   KEY_VALUE_OPCODES,
   NODE_OPCODES,
 } from '../../src/base/node-codes.ts';
@@ -70,7 +70,7 @@ async function withNewClient(use: (client: TangaroaClient) => Promise<unknown>):
 
 /** A new code fails the type check until it has a row here. */
 const BY_CODE: Record<
-  keyof typeof KEY_VALUE_OPCODES | keyof typeof HISTORY_OPCODES | keyof typeof NODE_OPCODES,
+  keyof typeof KEY_VALUE_OPCODES | keyof typeof RECENT_CHANGES_OPCODES | keyof typeof NODE_OPCODES,
   Operation
 > = {
   put: calling((client) => client.put('key', VALUE)),

@@ -1,11 +1,11 @@
-/** Attacks on feeds, watches and scans (C18): false answers from the change journal, under either protocol. */
+/** Attacks on feeds, watches and scans (C18): false answers from the recent changes, under either protocol. */
 import type { ReadReply } from '../../../src/consensus/model/message.ts';
 import {
-  decodeHistoryAnswer,
-  encodeHistoryAnswer,
+  decodeRecentChangesAnswer,
+  encodeRecentChangesAnswer,
   type ChangesAnswer,
   type StoredChange,
-} from '../../../src/key-value/history-query.ts';
+} from '../../../src/key-value/recent-changes-query.ts';
 import {
   decodeBuiltInQueryResult,
   encodeBuiltInQueryResult,
@@ -24,7 +24,7 @@ export interface FeedLie {
 }
 
 function withChanges(truth: ChangesAnswer, changes: readonly StoredChange[]): Uint8Array {
-  return encodeHistoryAnswer({ ...truth, changes });
+  return encodeRecentChangesAnswer({ ...truth, changes });
 }
 
 export const FEED_LIES: readonly FeedLie[] = [
@@ -63,13 +63,13 @@ export const FEED_LIES: readonly FeedLie[] = [
   },
 ];
 
-/** Applies a lie to each answer from the journal in the reply to a poll. Returns null if that changes nothing. */
+/** Applies a lie to each answer from the recent changes in the reply to a poll. Returns null if that changes nothing. */
 export function falsifyPollResult({ result }: ReadReply, { falsify }: FeedLie): Uint8Array | null {
   const decoded = decodeBuiltInQueryResult(result);
   if (!decoded.ok || decoded.value.type !== 'all') return null;
   const truths = decoded.value.results;
   const results = truths.map((bytes) => {
-    const answer = decodeHistoryAnswer(bytes);
+    const answer = decodeRecentChangesAnswer(bytes);
     return (answer?.type === 'changes' ? falsify(answer) : null) ?? bytes;
   });
   const isFalse = results.some((bytes, at) => bytes !== truths[at]);

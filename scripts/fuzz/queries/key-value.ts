@@ -8,7 +8,10 @@ import {
   type KeyValueOperation,
   type TransactionCompare,
 } from '../../../src/key-value/command.ts';
-import { encodeHistoryQuery, type HistoryQuery } from '../../../src/key-value/history-query.ts';
+import {
+  encodeRecentChangesQuery,
+  type RecentChangesQuery,
+} from '../../../src/key-value/recent-changes-query.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import { decodeResult } from '../../../src/key-value/result.ts';
 import {
@@ -70,24 +73,24 @@ function command(draw: Draw, kind?: KeyValueCommand['type']): DrawnMessage {
   return { fields, bytes: encodeCommand(fields) };
 }
 
-function historyRange(draw: Draw): Omit<HistoryQuery, 'type'> {
+function queriedRange(draw: Draw): Omit<RecentChangesQuery, 'type'> {
   const [after, replacedOf] = [draw.orNull(draw.position()), draw.orNull(draw.position())];
   return { ...draw.interval(), after, replacedOf };
 }
 
-const HISTORY_QUERIES: Generators<HistoryQuery> = {
+const RECENT_CHANGES_QUERIES: Generators<RecentChangesQuery> = {
   changes: (draw) => ({
-    ...historyRange(draw),
+    ...queriedRange(draw),
     skip: draw.pick([0, 0, 1, U32_MAX]),
     bytesMax: draw.pick([0, 100, U32_MAX]),
   }),
-  peek: historyRange,
+  peek: queriedRange,
 };
 
 function query(draw: Draw): DrawnMessage {
   if (draw.chance(3, 4)) return command(draw, draw.pick(['get', 'scan'] as const));
-  const fields = draw.oneOf<HistoryQuery>('type', HISTORY_QUERIES);
-  return { fields, bytes: encodeHistoryQuery(fields) };
+  const fields = draw.oneOf<RecentChangesQuery>('type', RECENT_CHANGES_QUERIES);
+  return { fields, bytes: encodeRecentChangesQuery(fields) };
 }
 
 function isShorterPage(result: Uint8Array, whole: Uint8Array): boolean {

@@ -17,7 +17,7 @@ import {
 } from '../../../src/replica/clients/watch-subscriptions.ts';
 import { resultDigestPrefix } from '../../../src/wire/watch-query.ts';
 import { ALICE, memoryDatabase, open, sha256 } from '../../lib/fixtures/machine.ts';
-import { ROOMY_JOURNAL } from '../../sim/simulator/journal-sizes.ts';
+import { ROOMY_RECENT_CHANGES } from '../../sim/simulator/recent-changes-sizes.ts';
 import { FuzzInvariantError } from '../target.ts';
 import { FOREIGN_PREFIXES, NAMES, type Draw } from './draw.ts';
 import {
@@ -144,7 +144,11 @@ export async function checkNonInterference(draw: Draw, service: FuzzedService): 
   }));
   const newMachine = service.machines(draw);
   const newNode = async (): Promise<ObservedNode> =>
-    new ObservedNode(await open(memoryDatabase(), newMachine(), ROOMY_JOURNAL), role, limits);
+    new ObservedNode(
+      await open(memoryDatabase(), newMachine(), ROOMY_RECENT_CHANGES),
+      role,
+      limits,
+    );
   const [first, second] = [await newNode(), await newNode()];
   for (let count = 0; count < STEPS; count++) {
     const { name, fields, run } = drawStep(draw, service, role);

@@ -224,7 +224,7 @@ export const SIM_FEATURES: Readonly<Record<string, SimFeature>> = {
   },
   feeds: {
     protocol: null,
-    what: 'library clients follow, watch and scan a prefix, while journals overflow and traitors falsify changes (C16 to C19)',
+    what: 'library clients follow, watch and scan a prefix, while tables of recent changes overflow and traitors falsify changes (C16 to C19)',
     isOn: ({ feeds, programs }) => feeds !== undefined && programs > 0,
     off: (plan) => ({ ...plan, feeds: undefined }),
   },

@@ -1,7 +1,7 @@
 /** The plan of a run: its nodes, clients, faults and traitors. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { KeyValueFormatVersion } from '../../../src/key-value/value.ts';
-import type { JournalSizes } from '../../../src/machine/journal/change-journal.ts';
+import type { RecentChangesSizes } from '../../../src/machine/recent-changes/table.ts';
 import type { AttackPlan } from '../../adversary/attack.ts';
 import type { TraitorPlan } from '../../adversary/random-plans.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
@@ -84,7 +84,7 @@ export interface SimPlan {
   readonly watches: readonly AttackPlan[] | null;
   /** C18, C19: set if programs follow, watch and scan a prefix. Every traitor runs these attacks. */
   readonly feeds?:
-    { readonly attacks: readonly AttackPlan[]; readonly sizes: JournalSizes } | undefined;
+    { readonly attacks: readonly AttackPlan[]; readonly sizes: RecentChangesSizes } | undefined;
   /** Set in a calm seed, which has no fault phase: the parameters of its genesis, and the size of its largest values. */
   readonly calm?: { readonly parameters: ProtocolParameters; readonly valueBytesMax: number };
   /** Set in a load seed, which has no fault phase either. */

@@ -13,7 +13,7 @@ import {
 import { randomReconfigurationPlan } from './changes/change-plan.ts';
 import { randomEtcdPlan } from './etcd-plan.ts';
 import { SIM_FEATURES, HEALED_NETWORK_DELAY_MS, SLOW_NETWORK_DELAY_MS } from './features.ts';
-import { randomJournalSizes } from './journal-sizes.ts';
+import { randomRecentChangesSizes } from './recent-changes-sizes.ts';
 import { SIM_MODES } from './modes.ts';
 import { genesisNodeNames, type SimPlan, type SimPlanOverrides } from './plan.ts';
 import { SIM_SETTINGS_BY_PROTOCOL } from './protocol-profiles.ts';
@@ -204,7 +204,7 @@ function draw(of: Generators, fixed: SimPlanOverrides, hasScript: boolean): SimP
       (fixed.mode.name === 'storm' && !hasScript && maybe('feeds', FEEDS_ONE_IN))) && {
       feeds: {
         attacks: isRaft ? [] : drawWatchAttacks(of('false changes'), fixed, catalogue, FEED_LIES),
-        sizes: randomJournalSizes(of('journal')),
+        sizes: randomRecentChangesSizes(of('recent-changes')),
       },
     }),
   };

@@ -3,10 +3,10 @@ import { equalBytes } from '../../base/bytes.ts';
 import { minOf } from '../../base/collections.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import {
-  decodeHistoryAnswer,
+  decodeRecentChangesAnswer,
   type ChangesAnswer,
   type StoredChange,
-} from '../../key-value/history-query.ts';
+} from '../../key-value/recent-changes-query.ts';
 import { findAgreeingAnswers } from '../reads/poll-answer-collector.ts';
 import type { EncodedVoterResult } from '../reads/poll-round.ts';
 
@@ -27,7 +27,7 @@ export function agreedChanges(
   after: number | null,
 ): AgreedChanges | null {
   const answers = results.flatMap(({ voter, applied, bytes }) => {
-    const answer = applied < (after ?? 0) ? null : decodeHistoryAnswer(bytes);
+    const answer = applied < (after ?? 0) ? null : decodeRecentChangesAnswer(bytes);
     return answer?.type === 'changes' ? [{ ...answer, voter, index: applied }] : [];
   });
   const index = minOf(answers.map((answer) => answer.index));

@@ -4,7 +4,7 @@ import type { DeadlineTracker } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 import { urgent } from '../queue.ts';
 import { isOutage, type LockRenewerDeps } from './renewer.ts';
-import { untilTick, waitUnless } from './waits.ts';
+import { untilTick, waitUnless } from './ticks.ts';
 
 /** How long a program waits for a release that may never succeed, or for the cleanup of `close`. */
 const CLEANUP_MS = 2_000;

@@ -2,7 +2,7 @@
 import type { Item, KeyChange } from '../../../src/client/api.ts';
 import type { ClientDeps, ClientOptions } from '../../../src/client/ports.ts';
 import { keyText } from '../../../src/client/readable.ts';
-import { decodeHistoryAnswer } from '../../../src/key-value/history-query.ts';
+import { decodeRecentChangesAnswer } from '../../../src/key-value/recent-changes-query.ts';
 import type { FeedLie } from '../../../scripts/adversary/attacks/false-changes.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import type { FakeNode } from '../fake-node.ts';
@@ -41,8 +41,8 @@ export function lineOf(shown: KeyChange | (Item & { text(): string })): string {
 }
 
 export function makeLie(node: FakeNode, { falsify }: FeedLie): void {
-  node.journalLie = (truth) => {
-    const answer = decodeHistoryAnswer(truth);
+  node.changesLie = (truth) => {
+    const answer = decodeRecentChangesAnswer(truth);
     return (answer?.type === 'changes' ? falsify(answer) : null) ?? truth;
   };
 }

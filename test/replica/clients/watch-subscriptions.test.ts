@@ -21,8 +21,8 @@ import {
 } from '../../../src/wire/watch-query.ts';
 import { SOLE_CONNECTION, type ClientConnection } from '../../../src/replica/ports.ts';
 import { encodeCommand } from '../../../src/key-value/command.ts';
-import { encodeHistoryQuery } from '../../../src/key-value/history-query.ts';
-import type { DueKeys } from '../../../src/machine/query-history.ts';
+import { encodeRecentChangesQuery } from '../../../src/key-value/recent-changes-query.ts';
+import type { DueKeys } from '../../../src/machine/recent-changes/view.ts';
 import { scan } from '../../../scripts/lib/fixtures/machine.ts';
 import { FakeMachine } from '../fake-machine.ts';
 
@@ -426,11 +426,15 @@ test.for([
 /** A voter whose client follows `p/`. Each answer is the one that the client has seen. */
 function voterWithFeed() {
   const voter = new Voter();
-  const journal = { quarters: 0, due: [] as DueKeys, dueKeys: (): DueKeys => journal.due };
-  Object.assign(voter.machine, { journal });
+  const recentChanges = {
+    quarters: 0,
+    due: [] as DueKeys,
+    dueKeys: (): DueKeys => recentChanges.due,
+  };
+  Object.assign(voter.machine, { recentChanges });
   voter.role = 'reader:p/';
   const range = prefixRange(utf8('p/'));
-  const query = encodeHistoryQuery({ type: 'peek', ...range, after: 0, replacedOf: 0 });
+  const query = encodeRecentChangesQuery({ type: 'peek', ...range, after: 0, replacedOf: 0 });
   const seen = resultDigestPrefix(portableDigest(utf8('')));
   const subscribe = (nonce: string): void => {
     const read = { statement: { client: 'c', nonce }, from: connectionOf('c'), query };
@@ -444,20 +448,20 @@ function voterWithFeed() {
     await settled();
     return voter.queries.length;
   };
-  return { voter, journal, subscribe, evaluationsAfter };
+  return { voter, recentChanges, subscribe, evaluationsAfter };
 }
 
-test('C17: a peek is evaluated after a write or an expiry in its own range, and after a quarter of the journal', async () => {
-  const { voter, journal, subscribe, evaluationsAfter } = voterWithFeed();
+test('C17: a peek is evaluated after a write or an expiry in its own range, and after a quarter of the table', async () => {
+  const { voter, recentChanges, subscribe, evaluationsAfter } = voterWithFeed();
   await evaluationsAfter(() => subscribe('n'));
   const counts = [
     await evaluationsAfter(() => voter.write('secret/a', '')),
     await evaluationsAfter(() => voter.write('p/a', '')),
-    await evaluationsAfter(() => (journal.due = [utf8('q/a')])),
-    await evaluationsAfter(() => (journal.due = [utf8('p/a')])),
+    await evaluationsAfter(() => (recentChanges.due = [utf8('q/a')])),
+    await evaluationsAfter(() => (recentChanges.due = [utf8('p/a')])),
     await evaluationsAfter(() => undefined),
-    await evaluationsAfter(() => journal.quarters++),
-    await evaluationsAfter(() => (journal.due = null)),
+    await evaluationsAfter(() => recentChanges.quarters++),
+    await evaluationsAfter(() => (recentChanges.due = null)),
   ];
   expect(counts).toEqual([0, 1, 0, 1, 0, 1, 1]);
 });

@@ -1,14 +1,14 @@
-/** C16, C17: tests what an executor's journal answers. */
+/** C16, C17: tests what an executor answers about its recent changes. */
 import { expect, test, vi } from 'vitest';
 import { fromUtf8, prefixRange, toHex, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import type { KeyValueCommand, KeyValueOperation } from '../../../src/key-value/command.ts';
 import {
-  decodeHistoryAnswer,
-  encodeHistoryQuery,
+  decodeRecentChangesAnswer,
+  encodeRecentChangesQuery,
   type ChangesQuery,
-  type HistoryQuery,
-} from '../../../src/key-value/history-query.ts';
+  type RecentChangesQuery,
+} from '../../../src/key-value/recent-changes-query.ts';
 import { itemRecordCodec } from '../../../src/key-value/items.ts';
 import { keyValueMachine } from '../../../src/key-value/machine.ts';
 import {
@@ -17,9 +17,9 @@ import {
 } from '../../../src/machine/built-in-query.ts';
 import { readErrorCode } from '../../../src/machine/error-result.ts';
 import { openExecutor } from '../../../src/machine/executor.ts';
-import type { JournalSizes } from '../../../src/machine/journal/change-journal.ts';
+import type { RecentChangesSizes } from '../../../src/machine/recent-changes/table.ts';
 import * as fixture from '../../../scripts/lib/fixtures/machine.ts';
-import { ROOMY_JOURNAL } from '../../../scripts/sim/simulator/journal-sizes.ts';
+import { ROOMY_RECENT_CHANGES } from '../../../scripts/sim/simulator/recent-changes-sizes.ts';
 
 const { put, remove, runCommands, timeOf } = fixture;
 const READER = { id: fixture.ALICE, role: 'reader' };
@@ -35,7 +35,7 @@ const CHANGES: ChangesQuery = {
 const expiring = (name: string, expiresAtMs: number) =>
   ({ ...put(name, 'brief'), expiresAtMs }) as KeyValueOperation;
 
-async function openNode(sizes: Partial<JournalSizes> = {}) {
+async function openNode(sizes: Partial<RecentChangesSizes> = {}) {
   const clock = { wallMs: 0, monotonicMs: 0 };
   const database = fixture.memoryDatabase();
   const machine = await openExecutor({
@@ -44,12 +44,15 @@ async function openNode(sizes: Partial<JournalSizes> = {}) {
     machine: keyValueMachine(),
     queryLimit: undefined,
     wallMs: () => clock.wallMs,
-    journal: { sizes: { ...ROOMY_JOURNAL, ...sizes }, monotonicMs: () => clock.monotonicMs },
+    recentChanges: {
+      sizes: { ...ROOMY_RECENT_CHANGES, ...sizes },
+      monotonicMs: () => clock.monotonicMs,
+    },
   });
-  const ask = async (more: Partial<HistoryQuery> = {}, client = READER) => {
-    const query = encodeHistoryQuery({ ...CHANGES, ...more });
+  const ask = async (more: Partial<RecentChangesQuery> = {}, client = READER) => {
+    const query = encodeRecentChangesQuery({ ...CHANGES, ...more });
     const { result } = await machine.query(query, client);
-    return decodeHistoryAnswer(result) ?? readErrorCode(result);
+    return decodeRecentChangesAnswer(result) ?? readErrorCode(result);
   };
   /** The changes as lines, or the error. */
   const lines = async (...asked: Parameters<typeof ask>) => {
@@ -64,7 +67,7 @@ async function openNode(sizes: Partial<JournalSizes> = {}) {
   return { machine, database, clock, ask, lines, run };
 }
 
-test('C16: the journal has each write that took effect, and tells expiry from deletion', async () => {
+test('C16: the node has each write that took effect, and tells expiry from deletion', async () => {
   const { run, lines } = await openNode();
   await run(put('m/a', '1'), put('n/a', 'other'), put('m/a', '2'), expiring('m/b', timeOf(3)));
   const failing = [put('m/c', 'undone'), fixture.increment('m/a')];
@@ -95,9 +98,9 @@ test('C16: a speculative entry adds nothing, and a reopened state has no history
   expect([await lines({ after: 1 }), await lines({ after: 2 })]).toEqual(['history-lost', []]);
 });
 
-test('C17: no entry executes a query of the journal, and the role must cover its range', async () => {
+test('C17: no entry executes a query of the recent changes, and the role must cover its range', async () => {
   const { machine, lines } = await openNode();
-  const raw = [encodeHistoryQuery(CHANGES)];
+  const raw = [encodeRecentChangesQuery(CHANGES)];
   const outcome = await fixture.applyRequest(machine, fixture.request({ first: 1n, raw }));
   expect(fixture.firstResultKind(outcome)).toBe('invalid-command');
   expect(await lines({}, { ...READER, role: 'reader:m/x' })).toBe('forbidden');
@@ -167,7 +170,7 @@ test('C17, X3: queries share one read of the due keys, and only their range is d
     Promise.all(
       ['m/', 'n/', 'm/'].map(async (prefix) => {
         const answer = await ask({ type: 'peek', after: 1, ...prefixRange(utf8(prefix)) });
-        return (answer as { hasNews: boolean }).hasNews;
+        return (answer as { hasChanges: boolean }).hasChanges;
       }),
     );
   expect([await due(), iterator.mock.calls.length]).toEqual([[false, false, false], 0]);
@@ -182,7 +185,7 @@ test('C17, X3: queries share one read of the due keys, and only their range is d
 test('C17, L2: a round is charged for its slots, and its queries get busy once it has examined a table', async () => {
   const { machine, run } = await openNode({ changes: 256, blockChanges: 256 });
   await run(...Array.from({ length: 200 }, (_, at) => put(`a/${at}`, '')));
-  const queries = Array.from({ length: 3 }, () => encodeHistoryQuery(CHANGES));
+  const queries = Array.from({ length: 3 }, () => encodeRecentChangesQuery(CHANGES));
   const { result, work } = await machine.query(
     encodeBuiltInQuery({ type: 'all', queries }),
     READER,
@@ -198,7 +201,7 @@ test('C17: the queries and answers keep their bytes', async () => {
   const { machine, run } = await openNode();
   await run(put('m/a', 'v'));
   const queries = [CHANGES, { ...CHANGES, type: 'peek', replacedOf: 1 } as const];
-  const bytes = queries.map(encodeHistoryQuery);
+  const bytes = queries.map(encodeRecentChangesQuery);
   for (const query of [...bytes]) bytes.push((await machine.query(query, READER)).result);
   expect(bytes.map(toHex)).toMatchInlineSnapshot(`
     [

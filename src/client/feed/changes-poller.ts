@@ -1,13 +1,13 @@
-/** C18: reads the change journals of the voters. */
+/** C18: reads the recent changes of the voters. */
 import { maxOf, pushAll } from '../../base/collections.ts';
 import type { KeyInterval } from '../../base/role.ts';
 import { encodeCommand } from '../../key-value/command.ts';
 import {
   CHANGES_BYTES_MAX,
-  encodeHistoryQuery,
+  encodeRecentChangesQuery,
   type ChangesQuery,
   type StoredChange,
-} from '../../key-value/history-query.ts';
+} from '../../key-value/recent-changes-query.ts';
 import { itemRecordCodec } from '../../key-value/items.ts';
 import { readErrorCode, type ResultCode } from '../../machine/error-result.ts';
 import { DamagedState } from '../../machine/raw.ts';
@@ -23,7 +23,7 @@ import { appendDummyEntry } from '../sweeper.ts';
 import { agreedChanges, type AgreedChanges } from './agreement.ts';
 
 /** All changes of a range in the entries above a given one, up to `index`. */
-export interface JournalBatch {
+export interface PolledChanges {
   readonly changes: readonly StoredChange[];
   readonly index: number;
   readonly provenance: Provenance;
@@ -33,7 +33,7 @@ export interface JournalBatch {
   readonly expiredMs: number;
 }
 
-export interface JournalRead {
+export interface ChangesRead {
   readonly range: KeyInterval;
   /** Null asks only for the newest index. */
   readonly after: number | null;
@@ -46,7 +46,7 @@ export interface JournalRead {
 /** Slow voters may have what f+1 others lack, so the client reports a loss only after this many polls without data. */
 const LOST_POLLS_MAX = 2;
 
-export class JournalPoller {
+export class ChangesPoller {
   readonly #engine: ClientEngine;
 
   constructor(engine: ClientEngine) {
@@ -58,7 +58,7 @@ export class JournalPoller {
    *
    * @throws TangaroaError also `history-lost`, and `incompatible` if the cluster runs another service
    */
-  async read(read: JournalRead, options: () => CallOptions): Promise<JournalBatch> {
+  async read(read: ChangesRead, options: () => CallOptions): Promise<PolledChanges> {
     const { range, after, replacedOf = null, bytesMax = CHANGES_BYTES_MAX } = read;
     const query = { start: range.start, end: range.end, after, replacedOf, bytesMax };
     const changes: StoredChange[] = [];
@@ -90,7 +90,7 @@ export class JournalPoller {
     changes: readonly StoredChange[],
     index: number,
     isComplete: boolean,
-  ): JournalBatch {
+  ): PolledChanges {
     const provenance = this.#engine.identity.trust.verifies
       ? { index: BigInt(index), verified: true, node: null }
       : singleNodeProvenance(voter, index);
@@ -109,7 +109,7 @@ export class JournalPoller {
   ): Promise<AgreedChanges> {
     const { polls, identity, deadlines } = this.#engine;
     const remaining = deadlines.within(options);
-    const bytes = encodeHistoryQuery(query);
+    const bytes = encodeRecentChangesQuery(query);
     for (let index = least, lostPolls = 0; ;) {
       const seen: { loss: TangaroaError | null } = { loss: null };
       const judge = (

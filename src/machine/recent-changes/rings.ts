@@ -1,4 +1,4 @@
-/** Fixed buffers for the journal's keys and records. They hold no objects, so the garbage collector has no work. */
+/** Fixed buffers for the keys and records of recent changes. They hold no objects, so the garbage collector has no work. */
 
 const NO_BYTES = new Uint8Array();
 

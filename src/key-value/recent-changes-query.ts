@@ -1,10 +1,14 @@
-/** C17: the queries of the change journal, and their answers. They are no commands, so no entry executes them. */
+/** C17: the queries of the recent changes, and their answers. They are no commands, so no entry executes them. */
 import { decode } from '../base/binary.ts';
 import * as c from '../base/codec.ts';
 import { limits } from '../base/limits.ts';
-import { HISTORY_OPCODES } from '../base/node-codes.ts';
+import { RECENT_CHANGES_OPCODES } from '../base/node-codes.ts';
 import type { KeyInterval } from '../base/role.ts';
-import { CHANGE_TYPES, type ChangeType, type ExpiryBacklog } from '../machine/query-history.ts';
+import {
+  CHANGE_TYPES,
+  type ChangeType,
+  type ExpiryBacklog,
+} from '../machine/recent-changes/view.ts';
 import { keyCodec, rangeBoundCodec } from './value.ts';
 
 /** The most bytes of changes in an answer. Any one change fits. */
@@ -15,14 +19,14 @@ const CHANGES_MAX = 8_192;
 /** These fit into a result beside the changes. */
 export const BACKLOGS_MAX = 1_024;
 
-interface HistoryRange extends KeyInterval {
+interface QueriedRange extends KeyInterval {
   /** The changes are those of later entries. Null stands for the applied index. */
   readonly after: number | null;
   /** Unless null, asks for the replaced records that were written up to this index, in place of the new ones. */
   readonly replacedOf: number | null;
 }
 
-export interface ChangesQuery extends HistoryRange {
+export interface ChangesQuery extends QueriedRange {
   readonly type: 'changes';
   /** How many of the changes the client already has. */
   readonly skip: number;
@@ -30,11 +34,11 @@ export interface ChangesQuery extends HistoryRange {
 }
 
 /** C9: its answer changes when the client should send a `ChangesQuery`. */
-export interface PeekQuery extends HistoryRange {
+export interface PeekQuery extends QueriedRange {
   readonly type: 'peek';
 }
 
-export type HistoryQuery = ChangesQuery | PeekQuery;
+export type RecentChangesQuery = ChangesQuery | PeekQuery;
 
 export interface StoredChange {
   readonly index: number;
@@ -53,7 +57,8 @@ export interface ChangesAnswer {
   readonly more: number | null;
 }
 
-export type HistoryAnswer = ChangesAnswer | { readonly type: 'peek'; readonly hasNews: boolean };
+export type RecentChangesAnswer =
+  ChangesAnswer | { readonly type: 'peek'; readonly hasChanges: boolean };
 
 const RANGE_FIELDS = {
   start: rangeBoundCodec,
@@ -62,9 +67,9 @@ const RANGE_FIELDS = {
   replacedOf: c.optional(c.u53),
 };
 
-const queryCodec = c.union<HistoryQuery, 'type'>(
+const queryCodec = c.union<RecentChangesQuery, 'type'>(
   'type',
-  HISTORY_OPCODES,
+  RECENT_CHANGES_OPCODES,
   {
     changes: c.struct({
       type: c.constant('changes'),
@@ -85,9 +90,9 @@ const changeCodec = c.struct<StoredChange>({
 });
 const backlogCodec = c.struct<ExpiryBacklog>({ index: c.u53, timestamp: c.u53 });
 
-const answerCodec = c.union<HistoryAnswer, 'type'>(
+const answerCodec = c.union<RecentChangesAnswer, 'type'>(
   'type',
-  HISTORY_OPCODES,
+  RECENT_CHANGES_OPCODES,
   {
     changes: c.struct({
       type: c.constant('changes'),
@@ -96,30 +101,31 @@ const answerCodec = c.union<HistoryAnswer, 'type'>(
       backlogs: c.list(backlogCodec, { min: 0, max: BACKLOGS_MAX, what: 'backlogs' }),
       more: c.optional(c.u53),
     }),
-    peek: c.struct({ type: c.constant('peek'), hasNews: c.flag }),
+    peek: c.struct({ type: c.constant('peek'), hasChanges: c.flag }),
   },
   'unknown answer',
 );
 
-export function encodeHistoryQuery(query: HistoryQuery): Uint8Array {
+export function encodeRecentChangesQuery(query: RecentChangesQuery): Uint8Array {
   return c.encode(queryCodec, query);
 }
 
-export function encodeHistoryAnswer(answer: HistoryAnswer): Uint8Array {
+export function encodeRecentChangesAnswer(answer: RecentChangesAnswer): Uint8Array {
   return c.encode(answerCodec, answer);
 }
 
-export function decodeHistoryQuery(bytes: Uint8Array): HistoryQuery | null {
+export function decodeRecentChangesQuery(bytes: Uint8Array): RecentChangesQuery | null {
   return decodeOrNull(queryCodec, bytes);
 }
 
-export function decodeHistoryAnswer(bytes: Uint8Array): HistoryAnswer | null {
+export function decodeRecentChangesAnswer(bytes: Uint8Array): RecentChangesAnswer | null {
   return decodeOrNull(answerCodec, bytes);
 }
 
 /** Tests the first byte, because a decoder that fails throws internally, which is slow. */
 function decodeOrNull<T>(codec: c.Codec<T>, bytes: Uint8Array): T | null {
-  if (bytes[0] !== HISTORY_OPCODES.changes && bytes[0] !== HISTORY_OPCODES.peek) return null;
+  if (bytes[0] !== RECENT_CHANGES_OPCODES.changes && bytes[0] !== RECENT_CHANGES_OPCODES.peek)
+    return null;
   const decoded = decode(bytes, (reader) => codec.read(reader, null));
   return decoded.ok ? decoded.value : null;
 }

@@ -1,19 +1,19 @@
-/** C16: what a query outside the log can read of the node's change journal. */
-import type { KeyInterval } from '../base/role.ts';
+/** C16: what a query outside the log can read of the node's recent changes. */
+import type { KeyInterval } from '../../base/role.ts';
 
 export const CHANGE_TYPES = ['put', 'delete', 'expire'] as const;
 export type ChangeType = (typeof CHANGE_TYPES)[number];
 
-/** The arrays that `JournalReader.read` yields are views, and valid only until the next entry is applied. */
-export interface JournalChange {
+/** The arrays that `RecentChangesReader.read` yields are views, and valid only until the next entry is applied. */
+export interface RecentChange {
   readonly index: number;
   readonly type: ChangeType;
   readonly key: Uint8Array;
-  /** Empty unless the type is `put`; null if the journal has dropped it. */
+  /** Empty unless the type is `put`; null if the node has dropped it. */
   readonly record: Uint8Array | null;
   /** The index of the entry that wrote the replaced record: Infinity if there was none, 0 if the node did not look. */
   readonly replacedAt: number;
-  /** Null if the journal has dropped it, or never had it. */
+  /** Null if the node has dropped it, or never had it. */
   readonly replaced: Uint8Array | null;
 }
 
@@ -23,13 +23,13 @@ export interface ExpiryBacklog {
   readonly timestamp: number;
 }
 
-export interface JournalReader {
+export interface RecentChangesReader {
   /** L2: how many slots all queries have examined so far. A long key counts as several. */
   readonly examined: number;
-  /** P2: whether the journal has the keys of all changes above `after`, and the client could always read the range. */
+  /** P2: whether the table has the keys of all changes above `after`, and the client could always read the range. */
   reaches(after: number, client: string, range: KeyInterval): boolean;
   /** The changes of a range in the entries above `after`, in order. */
-  read(range: KeyInterval, after: number): Iterable<JournalChange>;
+  read(range: KeyInterval, after: number): Iterable<RecentChange>;
   /** The first backlogs above `after`. */
   backlogsAfter(after: number, countMax: number): readonly ExpiryBacklog[];
   /** Whether the changes above `after` fill a quarter of the table. */
@@ -40,15 +40,15 @@ export interface JournalReader {
 export type DueKeys = readonly Uint8Array[] | null;
 
 /** The queries of one round share this object. */
-export interface QueryHistory {
-  readonly journal: JournalReader;
-  /** The index of the state that the queries read. The journal may get later entries meanwhile. */
+export interface RecentChangesView {
+  readonly reader: RecentChangesReader;
+  /** The index of the state that the queries read. The table may get later entries meanwhile. */
   readonly applied: number;
   /** The most changes in one answer. */
   readonly answerChangesMax: number;
   /** L2: how many more slots the queries may examine. */
   slotsLeft: number;
-  /** Makes the journal take replaced records for a while. */
+  /** Makes the node keep replaced records for a while. */
   keepReplaced(): void;
   dueKeys(): DueKeys | Promise<DueKeys>;
 }

@@ -9,12 +9,12 @@ import {
   CHANGE_TYPES,
   type ChangeType,
   type ExpiryBacklog,
-  type JournalChange,
-  type JournalReader,
-} from '../query-history.ts';
+  type RecentChange,
+  type RecentChangesReader,
+} from './view.ts';
 import { ByteRing, RingColumn } from './rings.ts';
 
-export interface JournalSizes {
+export interface RecentChangesSizes {
   /** The slots of the table: a multiple of `blockChanges`. */
   readonly changes: number;
   /** A query skips a block of this many slots, at most 65,536, if no key in it is in its range. */
@@ -32,8 +32,8 @@ export interface JournalSizes {
 
 const MIB = 1_048_576;
 
-/** These take `limits.journalReserveBytes`. */
-export const JOURNAL_SIZES: JournalSizes = {
+/** These take `limits.recentChangesReserveBytes`. */
+export const RECENT_CHANGES_SIZES: RecentChangesSizes = {
   changes: 131_072,
   blockChanges: 1_024,
   keyBytes: 12 * MIB,
@@ -46,7 +46,7 @@ export const JOURNAL_SIZES: JournalSizes = {
 
 /** L2: comparing this many bytes of a key takes as long as examining a slot. */
 const KEY_BYTES_PER_SLOT = 64;
-/** Four new roles for every client. Beyond that, the history before the oldest one is lost. */
+/** Four new roles for every client. Beyond that, the changes before the oldest one are lost. */
 const FORMER_ROLES_MAX = 4_096;
 
 /** P2: the role that a client had until the entry `index`; null if it was not listed. */
@@ -56,8 +56,8 @@ interface FormerRole {
   readonly role: string | null;
 }
 
-export class ChangeJournal implements JournalReader {
-  readonly #sizes: JournalSizes;
+export class RecentChangesTable implements RecentChangesReader {
+  readonly #sizes: RecentChangesSizes;
   readonly #keyRing: ByteRing;
   readonly #keys: RingColumn;
   readonly #records: RingColumn;
@@ -77,7 +77,7 @@ export class ChangeJournal implements JournalReader {
   #backlogs: ExpiryBacklog[] = [];
   examined = 0;
 
-  constructor(sizes: JournalSizes) {
+  constructor(sizes: RecentChangesSizes) {
     const { changes, blockChanges, smallRecordBytesMax } = sizes;
     const [small, large] = [new ByteRing(sizes.smallBytes), new ByteRing(sizes.largeBytes)];
     const ringFor = (length: number): ByteRing => (length > smallRecordBytesMax ? large : small);
@@ -101,7 +101,7 @@ export class ChangeJournal implements JournalReader {
     this.#roles = [];
   }
 
-  add({ index, type, key, record, replaced, replacedAt }: JournalChange): void {
+  add({ index, type, key, record, replaced, replacedAt }: RecentChange): void {
     const { changes } = this.#sizes;
     if (this.#end - this.#first === changes) this.#dropFirst();
     const slot = this.#end++ % changes;
@@ -166,7 +166,7 @@ export class ChangeJournal implements JournalReader {
     return 4 * (changes / this.#sizes.changes + keyBytes / this.#sizes.keyBytes);
   }
 
-  *read({ start, end }: KeyInterval, after: number): Generator<JournalChange, void, undefined> {
+  *read({ start, end }: KeyInterval, after: number): Generator<RecentChange, void, undefined> {
     const { changes, blockChanges } = this.#sizes;
     let position = this.#firstAfter(after);
     while (position < this.#end) {

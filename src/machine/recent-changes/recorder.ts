@@ -1,20 +1,20 @@
-/** C16: fills the journal with the entries that the executor applies, and opens it to queries. */
+/** C16: records the changes of the entries that the executor applies, and opens them to queries. */
 import { toBinaryString } from '../../base/bytes.ts';
 import type { DatabaseReader } from '../database.ts';
 import { readDueKeys, type DueKeysRead, type RecordExpirer } from '../expiry.ts';
 import { fromItemDbKey, ITEM_KEY_PREFIX } from '../layout.ts';
-import type { EntryToExecute, JournalEvents } from '../machine.ts';
+import type { EntryToExecute, RecentChangesEvents } from '../machine.ts';
 import type { WriteOverlay } from '../overlay.ts';
-import type { DueKeys, QueryHistory } from '../query-history.ts';
+import type { DueKeys, RecentChangesView } from './view.ts';
 import type { RawMachine } from '../raw.ts';
-import { ChangeJournal, type JournalSizes } from './change-journal.ts';
+import { RecentChangesTable, type RecentChangesSizes } from './table.ts';
 
-export interface JournalOptions {
-  readonly sizes: JournalSizes;
+export interface RecentChangesOptions {
+  readonly sizes: RecentChangesSizes;
   readonly monotonicMs: () => number;
 }
 
-export interface JournalRecorderDeps extends JournalOptions {
+export interface ChangeRecorderDeps extends RecentChangesOptions {
   readonly database: DatabaseReader;
   readonly machine: Pick<RawMachine, 'expiryOf' | 'writtenAt'>;
   readonly wallMs: () => number;
@@ -24,25 +24,25 @@ export interface JournalRecorderDeps extends JournalOptions {
 
 /** Reading replaced records makes overwrites cost 40 % more, so entries do it only for this long after a scan's query. */
 const KEEP_REPLACED_MS = 60_000;
-/** The two values of `JournalChange.replacedAt` that are no index. */
+/** The two values of `RecentChange.replacedAt` that are no index. */
 const [NOTHING_REPLACED, NOT_READ] = [Infinity, 0];
 const NO_RECORD = new Uint8Array();
 
-export class JournalRecorder implements JournalEvents {
-  readonly #deps: JournalRecorderDeps;
-  readonly #journal: ChangeJournal;
+export class ChangeRecorder implements RecentChangesEvents {
+  readonly #deps: ChangeRecorderDeps;
+  readonly #table: RecentChangesTable;
   #keepUntilMs = -Infinity;
   /** What is known of the applied state's due keys, or the read that will find them. */
   #due: DueKeysRead | Promise<DueKeys> = { keys: [], untilMs: -Infinity };
 
-  constructor(deps: JournalRecorderDeps) {
+  constructor(deps: ChangeRecorderDeps) {
     this.#deps = deps;
-    this.#journal = new ChangeJournal(deps.sizes);
+    this.#table = new RecentChangesTable(deps.sizes);
   }
 
   /** K6: begins again with the state at this index. */
   reset(applied: number): void {
-    this.#journal.reset(applied);
+    this.#table.reset(applied);
     this.#due = { keys: [], untilMs: -Infinity };
   }
 
@@ -71,10 +71,10 @@ export class JournalRecorder implements JournalEvents {
         replacedAt = replaced ? (machine.writtenAt?.(key, replaced) ?? NOT_READ) : NOTHING_REPLACED;
       }
       const type = value === null ? (isExpiry ? 'expire' : 'delete') : 'put';
-      this.#journal.add({ index, type, key, record: value ?? NO_RECORD, replaced, replacedAt });
+      this.#table.add({ index, type, key, record: value ?? NO_RECORD, replaced, replacedAt });
     }
-    if (expiry?.hasExpiredLeft === true) this.#journal.addBacklog({ index, timestamp });
-    for (const former of formerRoles) this.#journal.addFormerRole({ index, ...former });
+    if (expiry?.hasExpiredLeft === true) this.#table.addBacklog({ index, timestamp });
+    for (const former of formerRoles) this.#table.addFormerRole({ index, ...former });
   }
 
   /** Call this once the entry is written. Its state has no due key before the time that its sweep has found. */
@@ -84,7 +84,7 @@ export class JournalRecorder implements JournalEvents {
   }
 
   get quarters(): number {
-    return this.#journal.quarters;
+    return this.#table.quarters;
   }
 
   /** X3: all queries share one read, until an entry is applied or a further record expires. */
@@ -100,10 +100,10 @@ export class JournalRecorder implements JournalEvents {
     return (this.#due = reading);
   }
 
-  historyAt(applied: number): QueryHistory {
+  viewAt(applied: number): RecentChangesView {
     const { sizes, monotonicMs } = this.#deps;
     return {
-      journal: this.#journal,
+      reader: this.#table,
       applied,
       answerChangesMax: sizes.answerChangesMax,
       slotsLeft: sizes.changes,

@@ -10,17 +10,19 @@ import { clientError } from '../error-messages.ts';
 import { hasErrorCode, type TangaroaError } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
 import { ignoreOutage } from '../reads/watch-iterator.ts';
-import { itemOfChange, type JournalPoller } from './journal-poller.ts';
-import { HELD_BYTES_MAX, heldBytesOf, type FeedWaiter, type StoredPage } from './shared.ts';
+import { itemOfChange, type ChangesPoller } from './changes-poller.ts';
+import type { StoredPage } from './deps.ts';
+import { HELD_BYTES_MAX, heldBytesOf } from './held-bytes.ts';
+import type { FeedWaiter } from './waiter.ts';
 
-export interface MomentDeps {
-  readonly journal: JournalPoller;
-  /** The moment follows the journal until this waiter leaves. */
+export interface ScanSnapshotDeps {
+  readonly poller: ChangesPoller;
+  /** The snapshot follows the changes until this waiter leaves. */
   readonly waiter: FeedWaiter;
   readonly call: CallOptions;
 }
 
-export function momentLostError(
+export function snapshotLostError(
   why = 'the nodes no longer have the values that were replaced since it began',
 ): TangaroaError {
   return clientError('history-lost', (run) => {
@@ -33,9 +35,9 @@ function byKey(a: ReadableItem, b: ReadableItem): number {
   return compareBytes(a.key, b.key);
 }
 
-export class Moment {
+export class ScanSnapshot {
   readonly #index: number;
-  readonly #deps: MomentDeps;
+  readonly #deps: ScanSnapshotDeps;
   readonly #held = new MinHeap<ReadableItem>(byKey);
   #heldBytes = 0;
   #unread: KeyInterval;
@@ -49,29 +51,29 @@ export class Moment {
   static async begin(
     range: KeyInterval,
     first: StoredPage,
-    deps: MomentDeps,
-  ): Promise<{ readonly moment: Moment; readonly page: ReadablePage | null }> {
-    const { journal, call } = deps;
+    deps: ScanSnapshotDeps,
+  ): Promise<{ readonly moment: ScanSnapshot; readonly page: ReadablePage | null }> {
+    const { poller, call } = deps;
     const options = (): CallOptions => call;
     // A quorum keeps replaced records from this query on, and so at the index that the next answer names.
-    await journal.read({ range, after: null, replacedOf: 0 }, options);
+    await poller.read({ range, after: null, replacedOf: 0 }, options);
     const read = { start: range.start, end: first.page.next };
     const since = first.isOrdered
       ? null
-      : await journal
+      : await poller
           .read({ range: read, after: Number(first.page.index), bytesMax: 0 }, options)
           .catch((error: unknown) => {
             if (hasErrorCode(error, 'history-lost')) return null;
             throw error;
           });
-    const { index } = since ?? (await journal.read({ range, after: null, bytesMax: 0 }, options));
-    const moment = new Moment(range, index, deps);
+    const { index } = since ?? (await poller.read({ range, after: null, bytesMax: 0 }, options));
+    const moment = new ScanSnapshot(range, index, deps);
     if (since?.isComplete === true) return { moment, page: moment.#pass(first.page) };
     moment.#startFollowing();
     return { moment, page: null };
   }
 
-  private constructor(range: KeyInterval, index: number, deps: MomentDeps) {
+  private constructor(range: KeyInterval, index: number, deps: ScanSnapshotDeps) {
     this.#unread = range;
     this.#index = index;
     this.#after = index;
@@ -121,13 +123,13 @@ export class Moment {
     this.#follow().catch(() => (this.#isFollowing = false));
   }
 
-  /** Keeps up with the journal while the caller is busy with a page. */
+  /** Keeps up with the changes while the caller is busy with a page. */
   async #follow(): Promise<void> {
     const { waiter, call } = this.#deps;
     const { signal } = call;
     while (!waiter.hasLeft) {
       const replacedOf = this.#index;
-      await waiter.news({ range: this.#unread, after: this.#after, replacedOf, signal });
+      await waiter.untilChanged({ range: this.#unread, after: this.#after, replacedOf, signal });
       while (!waiter.hasLeft && (await this.#advance().catch(ignoreOutage)) === false);
     }
   }
@@ -141,14 +143,14 @@ export class Moment {
   }
 
   async #poll(): Promise<boolean> {
-    const { journal, call } = this.#deps;
+    const { poller, call } = this.#deps;
     if (this.#heldBytes > HELD_BYTES_MAX)
-      throw momentLostError('over 64 MiB of its unread items were replaced');
+      throw snapshotLostError('over 64 MiB of its unread items were replaced');
     const read = { range: this.#unread, after: this.#after, replacedOf: this.#index };
-    const batch = await journal
+    const batch = await poller
       .read(read, () => call)
       .catch((error: unknown) => {
-        throw hasErrorCode(error, 'history-lost') ? momentLostError() : error;
+        throw hasErrorCode(error, 'history-lost') ? snapshotLostError() : error;
       });
     for (const item of batch.changes.map(itemOfChange)) {
       if (compareBytes(item.key, this.#unread.start) < 0) continue;

@@ -1,17 +1,17 @@
-/** C16: tests the journal against a plain array. */
+/** C16: tests the table against a plain array. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytes, prefixRange, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
 import {
-  ChangeJournal,
-  JOURNAL_SIZES,
-  type JournalSizes,
-} from '../../../src/machine/journal/change-journal.ts';
-import type { JournalChange } from '../../../src/machine/query-history.ts';
+  RecentChangesTable,
+  RECENT_CHANGES_SIZES,
+  type RecentChangesSizes,
+} from '../../../src/machine/recent-changes/table.ts';
+import type { RecentChange } from '../../../src/machine/recent-changes/view.ts';
 
-const SMALL: JournalSizes = {
-  ...JOURNAL_SIZES,
+const SMALL: RecentChangesSizes = {
+  ...RECENT_CHANGES_SIZES,
   changes: 16,
   blockChanges: 4,
   keyBytes: 48,
@@ -21,7 +21,7 @@ const SMALL: JournalSizes = {
 };
 const ALL = { start: new Uint8Array(), end: null };
 
-const putAt = (index: number, key: string, bytes = 1): JournalChange => ({
+const putAt = (index: number, key: string, bytes = 1): RecentChange => ({
   index,
   type: 'put',
   key: utf8(key),
@@ -44,15 +44,15 @@ const steps = fc.record({
 test('C16: a read yields exactly the changes of its range, and a record is true or missing', () => {
   fc.assert(
     fc.property(fc.array(steps, { maxLength: 80, size: 'max' }), (all) => {
-      const journal = new ChangeJournal(SMALL);
-      const array: JournalChange[] = [];
+      const table = new RecentChangesTable(SMALL);
+      const array: RecentChange[] = [];
       let index = 1;
       for (const { advance, query, ...step } of all) {
         array.push({ ...step, index: (index += advance), replacedAt: array.length });
-        journal.add(array.at(-1)!);
+        table.add(array.at(-1)!);
         const after = Math.max(0, index - query.back);
         const later = array.filter((change) => change.index > after);
-        if (!journal.reaches(after, 'a', query)) {
+        if (!table.reaches(after, 'a', query)) {
           // The end of the ring may waste the size of one key.
           const keyBytes = later.reduce((sum, { key }) => sum + key.length, 0);
           expect(later.length > SMALL.changes || keyBytes > SMALL.keyBytes - 6).toBe(true);
@@ -62,7 +62,7 @@ test('C16: a read yields exactly the changes of its range, and a record is true 
           ({ key }) =>
             compareBytes(key, query.start) >= 0 && (!query.end || compareBytes(key, query.end) < 0),
         );
-        const read = [...journal.read(query, after)];
+        const read = [...table.read(query, after)];
         const kept = right.map((change, at) => ({
           ...change,
           record: read[at]?.record === null ? null : change.record,
@@ -76,30 +76,30 @@ test('C16: a read yields exactly the changes of its range, and a record is true 
 });
 
 test('C16: large records displace no small ones, and a dropped record keeps its key', () => {
-  const journal = new ChangeJournal(SMALL);
-  journal.add(putAt(1, 'a', 8));
-  for (const index of [2, 3, 4]) journal.add(putAt(index, 'b', 30));
-  const lengths = [...journal.read(ALL, 0)].map(({ record }) => record?.length ?? null);
+  const table = new RecentChangesTable(SMALL);
+  table.add(putAt(1, 'a', 8));
+  for (const index of [2, 3, 4]) table.add(putAt(index, 'b', 30));
+  const lengths = [...table.read(ALL, 0)].map(({ record }) => record?.length ?? null);
   expect(lengths).toEqual([8, null, 30, 30]);
 });
 
 test('C16: a key that exceeds its ring, and a reset, lose all earlier history', () => {
-  const journal = new ChangeJournal(SMALL);
-  journal.add(putAt(1, 'a'));
-  journal.add(putAt(2, 'k'.repeat(49)));
-  journal.add(putAt(3, 'b'));
-  expect([1, 2].map((after) => journal.reaches(after, 'a', ALL))).toEqual([false, true]);
-  journal.reset(9);
-  expect([8, 9].map((after) => journal.reaches(after, 'a', ALL))).toEqual([false, true]);
-  expect([...journal.read(ALL, 0)]).toEqual([]);
+  const table = new RecentChangesTable(SMALL);
+  table.add(putAt(1, 'a'));
+  table.add(putAt(2, 'k'.repeat(49)));
+  table.add(putAt(3, 'b'));
+  expect([1, 2].map((after) => table.reaches(after, 'a', ALL))).toEqual([false, true]);
+  table.reset(9);
+  expect([8, 9].map((after) => table.reaches(after, 'a', ALL))).toEqual([false, true]);
+  expect([...table.read(ALL, 0)]).toEqual([]);
 });
 
 test('C17, P2: each role since the cursor must cover the range', () => {
-  const journal = new ChangeJournal(SMALL);
-  journal.addFormerRole({ index: 3, client: 'shop', role: null });
-  journal.addFormerRole({ index: 6, client: 'shop', role: 'reader:m/' });
+  const table = new RecentChangesTable(SMALL);
+  table.addFormerRole({ index: 3, client: 'shop', role: null });
+  table.addFormerRole({ index: 6, client: 'shop', role: 'reader:m/' });
   const reaches = (prefix: string, client = 'shop'): boolean[] =>
-    [2, 3, 5, 6].map((after) => journal.reaches(after, client, prefixRange(utf8(prefix))));
+    [2, 3, 5, 6].map((after) => table.reaches(after, client, prefixRange(utf8(prefix))));
   expect(reaches('m/')).toEqual([false, true, true, true]);
   expect(reaches('n/')).toEqual([false, false, false, true]);
   expect(reaches('n/', 'other')).toEqual([true, true, true, true]);
@@ -107,12 +107,12 @@ test('C17, P2: each role since the cursor must cover the range', () => {
 
 test('C17, L2: a quiet range skips full blocks, and long keys count as several slots', () => {
   const examined = (prefix: string): number[] => {
-    const journal = new ChangeJournal({ ...JOURNAL_SIZES, changes: 4_096 });
-    for (let at = 0; at < 4_096; at++) journal.add(putAt(1, `${prefix}${at % 2 ? 'a' : 'z'}${at}`));
+    const table = new RecentChangesTable({ ...RECENT_CHANGES_SIZES, changes: 4_096 });
+    for (let at = 0; at < 4_096; at++) table.add(putAt(1, `${prefix}${at % 2 ? 'a' : 'z'}${at}`));
     return [0, 1].map(() => {
-      const before = journal.examined;
-      expect([...journal.read(prefixRange(utf8(`${prefix}m`)), 0)]).toEqual([]);
-      return journal.examined - before;
+      const before = table.examined;
+      expect([...table.read(prefixRange(utf8(`${prefix}m`)), 0)]).toEqual([]);
+      return table.examined - before;
     });
   };
   const [[sorting, searching], [, long]] = [examined(''), examined('p'.repeat(640))];
@@ -122,16 +122,16 @@ test('C17, L2: a quiet range skips full blocks, and long keys count as several s
 });
 
 test('C17: a cursor is aging once a quarter of the table follows it', () => {
-  const journal = new ChangeJournal({ ...SMALL, keyBytes: 1_000_000 });
-  const aging = [1, 2, 3, 4].map((index) => (journal.add(putAt(index, 'a')), journal.isAging(0)));
+  const table = new RecentChangesTable({ ...SMALL, keyBytes: 1_000_000 });
+  const aging = [1, 2, 3, 4].map((index) => (table.add(putAt(index, 'a')), table.isAging(0)));
   expect(aging).toEqual([false, false, false, true]);
-  expect([journal.quarters, journal.isAging(1)]).toEqual([1, false]);
+  expect([table.quarters, table.isAging(1)]).toEqual([1, false]);
 });
 
-test("L2: the journal fits its share of a node's memory", () => {
-  const { changes, keyBytes, smallBytes, largeBytes } = JOURNAL_SIZES;
+test("L2: the recent changes fit their share of a node's memory", () => {
+  const { changes, keyBytes, smallBytes, largeBytes } = RECENT_CHANGES_SIZES;
   // Three columns of offsets and lengths, two indexes, a type and a place in its block.
   const slotBytes = 3 * 12 + 2 * 8 + 1 + 2;
   const bytes = changes * slotBytes + keyBytes + smallBytes + largeBytes;
-  expect(bytes).toBeLessThanOrEqual(limits.journalReserveBytes);
+  expect(bytes).toBeLessThanOrEqual(limits.recentChangesReserveBytes);
 });
