@@ -75,7 +75,8 @@ class Hosts {
 
   async seal(command: string, at: number, of: string): Promise<void> {
     const before = this.ids(at, of);
-    const { code } = await run(['seal', ...command.split(' '), of, '-c', this.folder(at)], { cwd });
+    const words = command === 'new' ? ['new', '--lost'] : command.split(' ');
+    const { code } = await run(['seal', ...words, of, '-c', this.folder(at)], { cwd });
     assert.equal(code === 0, (command === 'new') === (before.length === 0));
     const added = this.ids(at, of).find((id) => !before.includes(id));
     assert.includeMembers([...this.ids(at, of)], [...before]);

@@ -24,6 +24,8 @@ beforeAll(async () => {
 afterAll(() => rmSync(cwd, { recursive: true }));
 
 const seal = (...words: readonly string[]) => run(['seal', ...words, '-c', 'kv'], { cwd });
+/** Only `--lost` makes a key without the cluster. */
+const sealNew = (...words: readonly string[]) => seal('new', ...words, '--lost');
 
 test('a note blames a missing sealing key only if it is missing', async () => {
   await run(['init', 'notes'], { cwd });
@@ -40,14 +42,25 @@ test('a note blames a missing sealing key only if it is missing', async () => {
   ]);
 });
 
+test('no key is made without a client key that reaches the cluster', async () => {
+  for (const flags of [[], ['--key=mistyped']]) {
+    const { code, err } = await seal('new', 'acme/', ...flags);
+    expect([code, err]).toEqual([
+      EXIT_CODES.environment,
+      expect.stringContaining('no sealing key was made'),
+    ]);
+  }
+  expect(readdirSync(path.join(cwd, 'kv'))).not.toContain('sealing');
+});
+
 test('one command makes the key, and says what its owner has to do', async () => {
-  const made = await seal('new', 'acme/');
+  const made = await sealNew('acme/');
   expect(made).toMatchObject({ code: 0 });
   expect(made.out).toMatch(/^kv\/sealing\/acme_\d{8}T\d{6}Z_[0-9a-f]{8}\.key\n$/u);
   expect(made.err).toContain('the cluster did not answer; this prefix may already');
   expect(made.err).toContain('machines without it still store plain values below acme/');
   expect(made.err).toContain('keep a copy offline: without it, the values are lost');
-  const again = await seal('new', 'acme/');
+  const again = await sealNew('acme/');
   expect(again.code).toBe(EXIT_CODES.environment);
   expect(again.err).toContain(
     `${made.out.trim()} already has the sealing key for values below acme/`,
@@ -58,7 +71,7 @@ test('a new key is first used an hour later, so that it can be distributed befor
   const missing = await seal('rotate', 'beta/');
   expect(missing.code).toBe(EXIT_CODES.environment);
   expect(missing.err).toContain('there is no sealing key for values below beta/ here');
-  await seal('new', 'beta/');
+  await sealNew('beta/');
   const { out } = await seal('rotate', 'beta/', '--json');
   const { keys } = JSON.parse(out) as { readonly keys: readonly { readonly from: string }[] };
   const [first, second] = keys.map(({ from }) => Date.parse(from));
@@ -68,8 +81,8 @@ test('a new key is first used an hour later, so that it can be distributed befor
 test('the values of all keys are only sealed on request', async () => {
   for (const words of [['new'], ['new', 'a/', '--all']])
     expect(await seal(...words)).toMatchObject({ code: EXIT_CODES.usage });
-  expect((await seal('new', '--all')).err).toContain('plain values of all keys');
-  expect((await seal('new', 'x/*')).err).toContain('x/* is taken literally, not as a pattern');
+  expect((await sealNew('--all')).err).toContain('plain values of all keys');
+  expect((await sealNew('x/*')).err).toContain('x/* is taken literally, not as a pattern');
   const names = readdirSync(path.join(cwd, 'kv/sealing')).map((name) => name.split('_')[0]);
   expect(names).toEqual(['acme', 'all', 'beta', 'beta', 'x']);
 });
@@ -85,6 +98,6 @@ test('status reports prefixes where nodes accept plain values, except below a se
 });
 
 test('the next step does not repeat a --key that names no key', async () => {
-  const { code, err } = await seal('new', 'gamma/', '--key=an-unknown-form-of-secret');
+  const { code, err } = await sealNew('gamma/', '--key=an-unknown-form-of-secret');
   expect([code, err.includes('seal values'), err.includes('of-secret')]).toEqual([0, true, false]);
 });

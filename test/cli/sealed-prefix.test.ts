@@ -2,7 +2,7 @@
  * Q4: `seal new` and `seal values` make the nodes refuse plain values.
  * @module-tag long
  */
-import { cpSync, existsSync, mkdirSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createSealingKeyFile } from '../../src/storage/sealing-files.ts';
 import { BackupFixture, COUNTER_MACHINE } from '../backup/backup-fixture.ts';
@@ -39,6 +39,20 @@ test('Q4: an empty prefix is sealed at once, and one with values by seal values'
   );
   expect(await stage.fail(0, 'seal', 'values', 'used/')).not.toMatch(/now accept|still be plain/u);
   expect(await stage.fail(7, 'put', 'used/c', 'plain', far)).toContain('not-sealed');
+});
+
+test('Q4: seal new takes a key that may read the prefix, and makes no sealing key with another', async () => {
+  await stage.start('old', ['node1']);
+  const roles = { 'a-signer': 'signer', 'b-other': 'writer:b/', 'c-own': 'writer:c/' };
+  for (const [name, role] of Object.entries(roles))
+    await stage.do('client', 'add', name, `--role=${role}`);
+  for (const name of ['admin', 'reader', 'writer']) rmSync(stage.path(`old/clients/${name}.key`));
+  for (const words of [['c/', '--key=a-signer'], ['c/', '--key=b-other'], ['d/']])
+    expect(await stage.fail(7, 'seal', 'new', ...words)).toContain('no sealing key was made');
+  expect(existsSync(stage.path('old/sealing'))).toBe(false);
+  await stage.do('seal', 'new', 'c/');
+  expect(await stage.fail(7, 'put', 'c/a', 'plain', far)).toContain('not-sealed');
+  await stage.do('seal', 'values', 'c/');
 });
 
 test('Q4: without an administrator, both commands do the rest, and name the change', async () => {

@@ -123,7 +123,10 @@ test('seal new does not wait for a cluster that is down', async () => {
   const { cluster, own } = await started();
   await using _ = cluster;
   await cluster.end('SIGKILL');
-  expect((await own('seal new acme/ --timeout 1h')).err).toContain(
+  const refused = await own('seal new acme/ --timeout 1h');
+  expect(refused.code).toBe(EXIT_CODES.unavailable);
+  expect(refused.err).toContain('no sealing key was made');
+  expect((await own('seal new acme/ --timeout 1h --lost')).err).toContain(
     'did not answer; this prefix may already',
   );
 });

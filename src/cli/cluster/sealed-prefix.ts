@@ -9,7 +9,7 @@ import { describeEnclosedPrefix, describePrefix, sealingChangeCommand } from '..
 import { extendCliRuntime } from '../runtime.ts';
 import { withClient, type CliSession } from './session.ts';
 
-/** The least time for the change. `seal new` has a short timeout, because the cluster may not be running. */
+/** The least time for the change, which takes longer than a read. */
 const CHANGE_TIMEOUT_MS = 30_000;
 
 /** Whether the nodes answer that they run neither of the built-in services, in which alone values can be sealed. */
