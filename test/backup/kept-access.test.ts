@@ -67,7 +67,7 @@ test('without an administrator, the refusal names ways out that work', async () 
   renameSync(at('keyless/clients/ops.key'), at('ops.key'));
   const command = (to: string) => ['restore', at('kv'), '--cluster', at('keyless'), '--to', at(to)];
   expect(await stage.fail(3, ...command('refused'))).toMatch(
-    /no longer sign: admin.*--client NAME:admin.*without epochs\.json.*--key/u,
+    /no longer sign: admin.*--client NAME:admin for ops.*without epochs\.json.*--key/u,
   );
   await expect(restore([at('kv')], { cluster: at('keyless'), to: at('refused') })).rejects.toThrow(
     'without epochs.json',

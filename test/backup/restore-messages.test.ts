@@ -162,3 +162,22 @@ test('B3: --address moves a node, and only a flag lets a backup tolerate fewer f
   expect(await warningsOf(stage, 'kv', moved, '--allow-faults=0')).toEqual([]);
   expect(await warningsOf(stage, 'kv', ...(await freeAddressFlags(4)))).toEqual([]);
 });
+
+test('B3: a lost signer is advised its own role, and not told to repeat what the flag has done', async () => {
+  await using stage = await BackupFixture.make(1);
+  await stage.start('old', NODE);
+  await stage.do('client', 'role', 'admin', 'signer');
+  await stage.do('client', 'add', 'copier', '--role=backup');
+  await stage.do('backup', stage.path('kv'));
+  const request = stage.path('admin.json');
+  await stage.do('client', 'add', 'later', '--role=reader');
+  rmSync(stage.path('old/clients/later.key'));
+  writeFileSync(request, await stage.do('join', stage.path('fresh'), '--client=admin'));
+  await stage.do('client', 'replace', 'admin', request);
+  const refusal = await stage.fail(3, 'restore', stage.path('kv'), '--to', stage.path('new'));
+  expect(refusal).toContain('--client NAME:signer for admin');
+  expect(refusal).not.toContain(':admin');
+  expect(await warningsOf(stage, 'kv', '--client=admin:signer')).toContainEqual(
+    expect.stringMatching(/Repeat those that you still need: client later is reader\.?$/u),
+  );
+});
