@@ -154,6 +154,11 @@ export function mayWrite(role: string): boolean {
   return parseRole(role).write.length > 0;
 }
 
+/** Adds the right to write a prefix to a role. Advice must name the whole role, because a new role replaces the old one. */
+export function withWriter(role: string, prefix: string): string {
+  return `${role},writer:${prefix}`;
+}
+
 /** Whether no request of a client with this role can change anything. */
 export function isReadOnlyRole(role: string): boolean {
   return !mayWrite(role) && findAdminPrivilege(role) === undefined;

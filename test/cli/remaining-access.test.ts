@@ -36,13 +36,22 @@ const said = (edit: Edit, before = SHARED, isEtcd = true): string =>
     .filter((text) => !text.startsWith('no node may compact'))
     .join('\n');
 
-test('W1: replacing a node warns that its client can still write, and says how to move the role', () => {
-  const text = said({ type: 'replace-member', id: 'n03', by: NEW });
-  expect(text).toContain('client n03 can still write with its key. delta also needs a client key');
+test('W1: a replacement that brings no client is told to make one, and a reader that it cannot write', () => {
+  const edit = { type: 'replace-member', id: 'n03', by: NEW } as const;
+  const text = said(edit);
+  expect(text).toMatch(/^client n03 can still write .*\n +tangaroa client remove n03\n/u);
   expect(text).toContain('tangaroa join DIRECTORY --client delta > delta-client.json');
-  expect(text).toContain('the role of client n03 (writer:acme/) and revoke the old key:');
-  expect(text).toContain('tangaroa client replace n03 delta-client.json');
-  expect(text).toMatch(/somebody else:\n +tangaroa client remove n03\n.* --role reader$/u);
+  const client = { publicKey: keyOf(8) };
+  expect(said({ ...edit, client })).toMatch(/client role delta reader,writer:PREFIX$/u);
+  expect(said({ ...edit, client: { ...client, role: 'writer:d/' } })).not.toContain('client role');
+});
+
+test('W1: a cancelled replacement names the client that remains, and the one that is gone', () => {
+  const edit = { type: 'replace-member', id: 'n02', by: NEW } as const;
+  const joint = after(SHARED, { ...edit, client: { publicKey: keyOf(8) } });
+  expect(said({ type: 'cancel' }, joint)).toMatch(
+    /client remove delta\nn02 stays, but has no client/u,
+  );
 });
 
 test('W1: a client remains if its node is removed, or replaced by one that has a client', () => {

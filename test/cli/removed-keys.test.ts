@@ -1,5 +1,5 @@
 /** G3, W1: a removed key stays removed, and a change that is only written down is not applied. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { BackupFixture, freeAddressFlags } from '../backup/backup-fixture.ts';
@@ -84,3 +84,30 @@ test.for([
     expect([await isListed(name), said.includes('can still read')]).toEqual([stays, stays]);
   },
 );
+
+test('member replace exchanges the clients in one change, unless the name stays', async () => {
+  const join = async (directory: string, name: string): Promise<string> => {
+    const file = await request(directory, `--name=${name}`, ...(await freeAddressFlags(1)));
+    appendFileSync(file, await stage.do('join', stage.path(directory), `--client=${name}`));
+    return file;
+  };
+  const rolesOfSpares = async (): Promise<readonly string[]> => {
+    const { clients } = JSON.parse(await stage.do('client', 'list', '--json')) as {
+      clients: readonly { name: string; role: string }[];
+    };
+    return clients.flatMap(({ name, role }) => (name.startsWith('spare') ? `${name} ${role}` : []));
+  };
+  const first = await join('first', 'spare1');
+  await stage.do('member', 'add', first, '--standby');
+  await stage.do('client', 'add', first, '--role=writer:a/');
+  const said = await stage.fail(0, 'member', 'replace', 'spare1', await join('second', 'spare2'));
+  expect(said).toMatch(/client role .*spare2 reader,writer:PREFIX/u);
+  expect(await rolesOfSpares()).toEqual(['spare2 reader']);
+  const bare = await request('bare', '--name=spare3', ...(await freeAddressFlags(1)));
+  await stage.fail(3, 'member', 'replace', 'spare2', bare, '--role=writer:b/');
+  await stage.do('member', 'replace', 'spare2', await join('third', 'spare3'), '--role=writer:b/');
+  const again = await join('fourth', 'spare3');
+  await stage.fail(2, 'member', 'replace', 'spare3', again, '--role=reader');
+  await stage.do('member', 'replace', 'spare3', again);
+  expect(await rolesOfSpares()).toEqual(['spare3 writer:b/']);
+});

@@ -65,7 +65,6 @@ const RECIPES: readonly Recipe[] = [
   { page: 'docs/embedding.md', words: 'backup last', failing: ['tangaroa backup'], guarded: ['tangaroa restore'] },
   { page: 'docs/backups.md', words: 'scp -rp', failing: ['ssh root@10.0.0.2', 'scp -rp new/n2'], guarded: ['changed new/n2/node.key', SWITCHED] },
   { page: 'docs/operations.md', words: 'state/', failing: ['systemctl stop', 'tangaroa audit'], guarded: ['changed var/lib/tangaroa/state/CURRENT'] },
-  { page: 'docs/operations.md', words: 'member replace n2', failing: ['member replace'], guarded: ['client replace'] },
   { page: 'docs/operations.md', words: 'member replace n3', failing: ['--from'], guarded: ['chown', 'systemctl start'] },
   { page: 'docs/operations.md', words: '--standby', failing: ['member add'], guarded: ['client add'] },
   { page: 'docs/operations.md', words: 'change cancel', failing: ['change show'], guarded: ['change cancel'] },

@@ -32,6 +32,18 @@ const refused = (edit: Edit, present = PRESENT, options: EditOptions = {}): stri
 
 const idsOf = ({ members }: Configuration): string => members.map(({ id }) => id).join(' ');
 
+test('W1: a replacement lists its client as a reader, or with the role that it names', () => {
+  const publicKey = toHex(new Uint8Array(32).fill(8));
+  const edit = { type: 'replace-member', id: 'n00', by: NEW } as const;
+  const own = ({ clients }: Configuration) => clients.find(({ name }) => name === 'n09');
+  expect(own(after(edit))).toBeUndefined();
+  expect(own(after({ ...edit, client: { publicKey } }))?.role).toBe('reader');
+  expect(own(after({ ...edit, client: { publicKey, role: 'writer' } }))?.role).toBe('writer');
+  const listed = after({ type: 'add-client', name: 'n09', publicKey, role: 'writer:a/' });
+  expect(own(after({ ...edit, client: { publicKey } }, listed))).toEqual(own(listed));
+  expect(refused({ ...edit, client: { publicKey: KEY } }, listed)).toContain('already a client');
+});
+
 describe('voters', () => {
   test('adding, removing or replacing one sets the target voters, and the leader stays', () => {
     const added = after({ type: 'add-member', ...NEW });
