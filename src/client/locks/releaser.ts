@@ -1,10 +1,11 @@
 /** C15: frees locks, also through an outage, and while the client closes. */
 import type { Transaction } from '../api.ts';
-import type { DeadlineTracker } from '../deadlines.ts';
+import { hasExpired, type DeadlineTracker } from '../deadlines.ts';
 import type { CallOptions } from '../ports.ts';
 import { urgent } from '../queue.ts';
-import { isOutage, type LockRenewerDeps } from './renewer.ts';
-import { untilTick, waitUnless } from './ticks.ts';
+import { sleep } from '../sleep.ts';
+import { mayRepeat, type LockRenewerDeps } from './renewer.ts';
+import { LOCK_TICK_MS, waitUnless } from './ticks.ts';
 
 /** How long a program waits for a release that may never succeed, or for the cleanup of `close`. */
 const CLEANUP_MS = 2_000;
@@ -65,7 +66,7 @@ export class LockReleaser {
   async #repeat(transaction: Transaction, options: CallOptions): Promise<boolean> {
     const { client, clock, deadlines } = this.#deps;
     const remaining = deadlines.within(options);
-    while (remaining().timeoutMs > 1) {
+    while (!hasExpired(remaining())) {
       // A closing client fails all calls, and then sends only urgent ones.
       const wasClosed = this.#isClosed;
       try {
@@ -73,8 +74,8 @@ export class LockReleaser {
         return true;
       } catch (error) {
         if (this.#isClosed && !wasClosed) continue;
-        if (!isOutage(error)) return true;
-        await untilTick(clock);
+        if (!mayRepeat(error)) return true;
+        await sleep(clock, LOCK_TICK_MS);
       }
     }
     return false;
