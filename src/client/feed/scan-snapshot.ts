@@ -9,8 +9,8 @@ import type { ReadableItem, ReadablePage } from '../api.ts';
 import { clientError } from '../error-messages.ts';
 import { hasErrorCode, ignoreOutage, type TangaroaError } from '../errors.ts';
 import type { CallOptions } from '../ports.ts';
+import type { StoredPage } from '../reads/page.ts';
 import { itemOfChange, type ChangesPoller } from './changes-poller.ts';
-import type { StoredPage } from './deps.ts';
 import { HELD_BYTES_MAX, heldBytesOf } from './held-bytes.ts';
 import type { FeedWaiter } from './waiter.ts';
 
@@ -51,7 +51,7 @@ export class ScanSnapshot {
     range: KeyInterval,
     first: StoredPage,
     deps: ScanSnapshotDeps,
-  ): Promise<{ readonly moment: ScanSnapshot; readonly page: ReadablePage | null }> {
+  ): Promise<{ readonly snapshot: ScanSnapshot; readonly page: ReadablePage | null }> {
     const { poller, call } = deps;
     const options = (): CallOptions => call;
     // A quorum keeps replaced records from this query on, and so at the index that the next answer names.
@@ -66,10 +66,10 @@ export class ScanSnapshot {
             throw error;
           });
     const { index } = since ?? (await poller.read({ range, after: null, bytesMax: 0 }, options));
-    const moment = new ScanSnapshot(range, index, deps);
-    if (since?.isComplete === true) return { moment, page: moment.#pass(first.page) };
-    moment.#startFollowing();
-    return { moment, page: null };
+    const snapshot = new ScanSnapshot(range, index, deps);
+    if (since?.isComplete === true) return { snapshot, page: snapshot.#pass(first.page) };
+    snapshot.#startFollowing();
+    return { snapshot, page: null };
   }
 
   private constructor(range: KeyInterval, index: number, deps: ScanSnapshotDeps) {
