@@ -60,3 +60,11 @@ test.each([
   await run(30_000);
   expect(transaction).toHaveBeenCalledTimes(count);
 });
+
+test('C15: the time until the loss counts from the last renewal', async () => {
+  const { renewer, run } = holder(() => Promise.resolve({ succeeded: true }));
+  await run(14_000);
+  expect(renewer.lostInMs).toBe(26_000);
+  renewer.end('aborted', 'was released');
+  expect(renewer.lostInMs).toBe(0);
+});

@@ -20,6 +20,8 @@ const CAPABILITIES = {
   'the right to mount in a user namespace': () =>
     spawnSync('unshare', [...PRIVATE_MOUNTS, 'mount', '-t', 'tmpfs', 'none', tmpdir()]).status ===
     0,
+  'the right to make a PID namespace': () =>
+    spawnSync('unshare', ['--pid', '--fork', '--mount-proc', 'true']).status === 0,
   'a POSIX system': () => process.platform !== 'win32',
   root: () => process.geteuid?.() === 0,
   'a user other than root': () => (process.geteuid?.() ?? 0) !== 0,

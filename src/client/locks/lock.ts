@@ -27,6 +27,8 @@ export interface Lock extends AsyncDisposable {
   readonly token: Revision;
   /** Aborts when the lock may be lost, when it is released, and when the client is closed. */
   readonly signal: LockSignal;
+  /** @internal The time until the lock counts as lost, unless it is renewed; 0 once `signal` has aborted. */
+  readonly lostInMs: number;
   /**
    * Frees the lock, but never another holder's. It does not throw. If the lock is lost or no quorum is connected, it
    * returns after 2 s, and keeps trying until the client is closed or the lock has expired.
