@@ -3,7 +3,7 @@
  * effect.
  */
 import { reportBug, type BugLogger } from '../base/bug.ts';
-import { formatHint, hintOf, withHint, type Hint } from '../base/hint.ts';
+import { formatHint, hintOf, withHint, type Hint, type Invocation } from '../base/hint.ts';
 import { limits } from '../base/limits.ts';
 import {
   errorText,
@@ -30,6 +30,11 @@ const EFFECT: Readonly<Record<ErrorOutcome, string>> = {
   'not-applied': `${NOTHING_APPLIED}.`,
   unknown: 'It was sent, so it may have been applied: read before you try again.',
 };
+
+/** The message of a failed step, without the claim that nothing was applied, which is false for the whole call. */
+export function reasonOf(error: TangaroaError, run: Invocation): string {
+  return formatHint(hintOf(error), run).split(` ${NOTHING_APPLIED}`)[0] ?? '';
+}
 
 export function clientError(
   code: TangaroaErrorCode,
@@ -98,10 +103,8 @@ export function unconfirmedChangeError(
 ): TangaroaError {
   const { code, missing, cause } = error;
   const state = outcome === 'applied' ? 'took effect' : 'began, and may still complete,';
-  const text: Hint = (run) => {
-    const [reason] = formatHint(hintOf(error), run).split(` ${NOTHING_APPLIED}`);
-    return `the change ${state} in epoch ${epoch}, but the nodes have not answered since: ${reason}`;
-  };
+  const text: Hint = (run) =>
+    `the change ${state} in epoch ${epoch}, but the nodes have not answered since: ${reasonOf(error, run)}`;
   const detail = { outcome, retryable: false, missing, cause };
   return withHint(new TangaroaError(code, formatHint(text), detail), text);
 }

@@ -294,3 +294,10 @@ test('R3: a receipt names the signers whose keys have been replaced since', () =
     receipt: { replaced: ['n2'] },
   });
 });
+
+test.for(['key', 'minIndex', 'maxAgeMs'])(
+  'an undefined %s is refused, and skips no check',
+  (name) => {
+    expect(() => verify(make(), { [name]: undefined })).toThrow(`demands.${name} is undefined`);
+  },
+);

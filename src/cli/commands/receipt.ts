@@ -57,7 +57,10 @@ async function verify(cli: CliContext<VerifyFlags>, file: string): Promise<void>
     clock: { wallMs: (): number => Date.now() },
     sealer: openSealer(directory),
   };
-  const verdict = verifyReceipt(text, genesis, deps, epochs, { key, minIndex, maxAgeMs });
+  const given = Object.entries({ key, minIndex, maxAgeMs }).filter(
+    ([, each]) => each !== undefined,
+  );
+  const verdict = verifyReceipt(text, genesis, deps, epochs, Object.fromEntries(given));
   if (!verdict.ok) {
     const { exit, text: verdictText } = VERIFICATION_FAILURES[verdict.fault];
     throw new CliError(exit, `${source.name} ${verdictText}: ${verdict.reason}`, {
