@@ -113,28 +113,9 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
       await cluster[Symbol.asyncDispose]();
     });
 
-    test('names all that is too large, before it writes', async () => {
-      const long = 'k'.repeat(limits.keyBytesMax + 1);
-      await type(
-        `head -c ${limits.valueBytesMax + 1} /dev/zero | old put $'z\\xff'; old put ${long} 1`,
-      );
-      expect(await type('move', 1)).toMatch(
-        /too large: kkk.*too large: z\\xff .*nothing was copied/su,
-      );
+    test('refuses lower revisions, until the empty cluster is restored', async () => {
+      expect(await type('move', 1)).toMatch(/nothing was copied.*Raise the revisions/u);
       expect(await type("new get '' --prefix")).toBe('');
-      await type(`old del $'z\\xff'; old del ${long}`);
-    });
-
-    test('names the remedy for a server that may only read', async () => {
-      await using reader = await RealGateway.start(cluster, 'reader');
-      await vi.waitFor(() => reader.get('none'), { timeout: 120_000, interval: 500 });
-      const output = await type(`NEW=http://${reader.address} move`, 1);
-      expect(output).toContain('tangaroa gateway --key writer');
-    });
-
-    test('warns of lower revisions, until the empty cluster is restored', async () => {
-      const trial = "move; new del '' --prefix";
-      expect(await type(trial)).toContain('Raise the revisions');
       expect(await cluster.run(['backup', 'backup', '--key=admin', '--timeout=2m'])).toMatchObject({
         code: 0,
       });
@@ -150,7 +131,26 @@ describe.skipIf(findTool('etcd') === null || findTool('etcdctl') === null)(
         '--etcd',
         new URL(env.NEW).port,
       ]);
-      expect(await type(trial)).not.toContain('warning');
+      expect(await type("move; new del '' --prefix")).toContain('equal');
+    });
+
+    test('names all that is too large, before it writes', async () => {
+      const long = 'k'.repeat(limits.keyBytesMax + 1);
+      await type(
+        `head -c ${limits.valueBytesMax + 1} /dev/zero | old put $'z\\xff'; old put ${long} 1`,
+      );
+      expect(await type('move', 1)).toMatch(
+        /too large: kkk.*too large: z\\xff .*nothing was copied/su,
+      );
+      expect(await type("new get '' --prefix")).toBe('');
+      await type(`old del $'z\\xff'; old del ${long}`);
+    });
+
+    test('names the remedy for a server that may only read', async () => {
+      await using reader = await RealGateway.start({ directory: file('new') }, 'reader');
+      await vi.waitFor(() => reader.get('none'), { timeout: 120_000, interval: 500 });
+      const output = await type(`NEW=http://${reader.address} move`, 1);
+      expect(output).toContain('tangaroa gateway --key writer');
     });
 
     test('does not trust an unknown certificate', async () => {
