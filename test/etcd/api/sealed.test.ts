@@ -190,7 +190,24 @@ test('W21: a value that cannot be unsealed is an error only for its readers', as
   expect(kvs.map(({ key }) => key)).toEqual(['a1', 'b1']);
   expect(kvs[0]?.value).toMatch(/^sealed1:/u);
   const deletion = { key: 'a1', prev_kv: true };
-  expect(await other.call('DeleteRange', deletion)).toMatchObject({ deleted: '1' });
+  for (const [method, request] of [
+    ['Put', { key: 'a1', value: 'y', prev_kv: true }],
+    ['DeleteRange', deletion],
+    ['DeleteRange', { key: 'a', range_end: 'c', prev_kv: true }],
+    ['Txn', { success: [{ request_txn: { success: [{ request_delete_range: deletion }] } }] }],
+  ] as const)
+    expect(await other.call(method, request)).toMatchObject({ details: reason });
+  expect(await stage.call('Range', { key: 'a1' })).toMatchObject({ kvs: [{ value: 'x' }] });
+  const skipped = { failure: [{ request_delete_range: deletion }] };
+  expect(await other.call('Txn', skipped)).toMatchObject({ succeeded: true });
+
+  const stream = other.stream('Watch');
+  stream.send({ create_request: { key: 'a1', prev_kv: true } });
+  await stream.next();
+  expect(await other.call('DeleteRange', { key: 'a1' })).toMatchObject({ deleted: '1' });
+  const { events } = (await stream.next()) as { readonly events: readonly object[] };
+  expect(events).toEqual([{ type: 'DELETE', kv: expect.anything() as unknown }]);
+  stream.cancel();
 });
 
 test('W21: a value that is too large once it is sealed is refused as etcd refuses large ones', async () => {

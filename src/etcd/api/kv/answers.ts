@@ -9,6 +9,7 @@ import { EtcdError } from '../errors.ts';
 import type { ProtoMessage } from '../messages/schema.ts';
 import type { InboundProto, OutboundProto } from '../messages/types.ts';
 import { ChunkedField, type MessagePart } from '../chunked-message.ts';
+import { requireOpened } from '../state/sealing.ts';
 import type { RevisionView } from '../state/view.ts';
 import { readRangePages } from './history.ts';
 import { toKeyValue } from './key-value.ts';
@@ -16,6 +17,7 @@ import { toKeySelector } from './keys.ts';
 import type { RangeReader } from './range.ts';
 
 type Parts = AsyncGenerator<MessagePart, void, undefined>;
+type KeyValuePages = AsyncGenerator<readonly OutboundProto<'KeyValue'>[], void, undefined>;
 
 export class WriteResponseBuilder {
   readonly #view: RevisionView;
@@ -38,13 +40,17 @@ export class WriteResponseBuilder {
   }
 
   /** Yields, page by page, the values that `keys` had just before the write `at`. @throws EtcdError */
-  async *before(
-    keys: KeySelector,
-    at: WriteId,
-    limit: number,
-  ): AsyncGenerator<readonly OutboundProto<'KeyValue'>[], void, undefined> {
-    const pages = readRangePages(this.#view, { keys, at, limit, withValues: true });
-    for await (const { writes } of readAfterWrite(pages)) yield writes.map(toKeyValue);
+  before(keys: KeySelector, at: WriteId, limit: number): KeyValuePages {
+    return readAfterWrite(this.#valuesBefore(keys, at, limit));
+  }
+
+  async *#valuesBefore(keys: KeySelector, at: WriteId, limit: number): KeyValuePages {
+    const options = { keys, at, limit, withValues: true };
+    for await (const { writes } of readRangePages(this.#view, options)) {
+      // W21: another server may have sealed a value since the check before the write.
+      requireOpened(writes);
+      yield writes.map(toKeyValue);
+    }
   }
 
   /**

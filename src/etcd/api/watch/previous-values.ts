@@ -1,5 +1,6 @@
 /** Reads the values that writes have replaced, for watches with `prev_kv`. */
 import type { KeyWrite } from '../../machine/write.ts';
+import { unsealErrorOf } from '../state/sealing.ts';
 import type { RevisionView } from '../state/view.ts';
 
 /** Maps a write to the write that it replaced. A write is missing if its previous value was compacted. */
@@ -35,7 +36,9 @@ export async function* withPreviousValues(
       page = answer.writes.toReversed();
       ids.splice(0, page.length);
     }
-    yield [write, hasPrevious(write) ? (page.pop() ?? undefined) : undefined];
+    const previous = hasPrevious(write) ? page.pop() : null;
+    // W21: a value that cannot be opened is left out, like a compacted one.
+    yield [write, previous && unsealErrorOf(previous) === null ? previous : undefined];
   }
 }
 
