@@ -8,10 +8,12 @@ import { once } from 'node:events';
 import {
   cpSync,
   existsSync,
+  mkdirSync,
   readdirSync,
   readFileSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import process from 'node:process';
@@ -191,4 +193,31 @@ test('the scratch cluster serves a backup in which a node has no client', async 
   await nodes.spawn('scratch', stage.path(directory), [`--etcd=${port}`]).ready;
   const range = { method: 'POST', body: '{"key":"YQ=="}' };
   expect((await fetch(`http://127.0.0.1:${port}/v3/kv/range`, range)).status).toBe(200);
+});
+
+test('the nightly backup keeps a deleted key for a week, and removes nothing after a failure', async () => {
+  await using stage = await BackupFixture.make(1);
+  await stage.start('old', NODE);
+  await stage.do('client', 'add', 'backup', '--role=backup');
+  mkdirSync(stage.path('backup'));
+  const recipe = recipeOf('docs/backups.md', 'tangaroa backup').replaceAll('/backup/', 'backup/');
+  const night = (day: number) => paste(stage, `date() { echo 2030-01-0${day}T02; }\n${recipe}`);
+  const age = (day: number, days: number) => {
+    const time = new Date(Date.now() - days * 86_400_000);
+    utimesSync(stage.path(`backup/kv.2030-01-0${day}T02`), time, time);
+  };
+  await stage.do('put', 'lost', 'value');
+  expect(await night(1)).toBe(0);
+  age(1, 7);
+  await stage.do('delete', 'lost');
+  expect(await night(2)).toBe(0);
+  const exported = (name: string) => stage.do('export', '--backup', stage.path('backup', name));
+  expect(await exported('kv')).toBe('');
+  expect(await exported('kv.2030-01-01T02')).toContain('lost');
+  age(1, 9);
+  expect(await night(3)).toBe(0);
+  age(2, 9);
+  rmSync(stage.path('old/clients/backup.key'));
+  expect(await night(4)).not.toBe(0);
+  expect(readdirSync(stage.path('backup'))).toEqual(['kv', 'kv.2030-01-02T02', 'kv.2030-01-03T02']);
 });
