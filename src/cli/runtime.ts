@@ -36,6 +36,11 @@ export interface CliRuntime {
    * exited.
    */
   serve(work: () => Promise<void>): Promise<void>;
+  /**
+   * From now on, the process ends quietly if the reader of standard output has ended (`| head`). Only a command whose
+   * output is all its work may call this. Others continue, because their exit code must report their result.
+   */
+  endWithReader(): void;
   /** Registers a callback that runs synchronously when the process exits, for whatever reason. */
   onExit(callback: () => void): void;
   lowerPriority(): void;

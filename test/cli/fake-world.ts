@@ -60,6 +60,7 @@ export function fakeEnvironment(options: FakeEnvironmentOptions) {
     divertSignals: () => ({ [Symbol.dispose]: () => undefined }),
     serve: (work) => work(),
     onExit: (callback) => void exits.push(callback),
+    endWithReader: () => undefined,
     lowerPriority: options.goLast ?? (() => undefined),
     openClient: (client) => Promise.resolve((options.openClient ?? openCommandClient)(client)),
     entry: '/nonexistent',

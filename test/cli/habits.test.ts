@@ -16,9 +16,9 @@ test.for([
   ['put key -- -', false],
   ['put - value', false],
   ['put key --file -', false],
-] as const)('%s refuses an empty standard input: %s', async ([line, refuses]) => {
-  const { code, err } = await run(line.split(' '));
-  expect(code === 3 && err.includes('standard input, which is empty')).toBe(refuses);
+] as const)('%s is refused as ambiguous: %s', async ([line, refuses]) => {
+  const { code, err } = await run(line.split(' '), { stdin: 'the next rows' });
+  expect(code === 2 && /--file -.* put -- before/u.test(err)).toBe(refuses);
 });
 
 test.for([

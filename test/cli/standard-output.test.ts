@@ -1,7 +1,7 @@
 /** @module-tag long */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
@@ -57,4 +57,24 @@ test('a command whose messages nobody reads does its work, and keeps its exit co
   expect(await withoutReader('lock', 'b', '--', process.execPath, '-e', 'process.exit(42)')).toBe(
     42,
   );
+});
+
+test('only a command that streams ends with the reader of its output', async () => {
+  await using stage = await BackupFixture.make(1);
+  await stage.start('old', ['node1']);
+  const withoutReader = async (...words: string[]): Promise<unknown> => {
+    const options = { cwd: stage.cwd, env: { TANGAROA_CLUSTER: 'old', TANGAROA_TIMEOUT: '1m' } };
+    const child = spawn(process.execPath, [CLI_MAIN_PATH, ...words], options);
+    child.stdout.destroy();
+    return (await once(child, 'exit'))[0];
+  };
+  expect(await withoutReader('put', 'a', '1', '--receipt=put.json')).toBe(0);
+  expect(await withoutReader('scan', '--receipt=scan.json')).toBe(0);
+  expect(readdirSync(stage.cwd)).toEqual(['old', 'put.json', 'scan.json']);
+  writeFileSync(stage.path('take.json'), '{"if":[{"key":"a","exists":false}]}');
+  expect(await withoutReader('txn', 'take.json')).toBe(EXIT_CODES['condition-failed']);
+  expect(await withoutReader('watch', 'a')).toBe(0);
+  expect(await withoutReader('status', '--watch')).toBe(0);
+  await stage.stop('old', ['node1']);
+  expect(await withoutReader('status', '--timeout=1s')).toBe(EXIT_CODES.unavailable);
 });

@@ -1,4 +1,7 @@
 /** A command gives its whole result, or an exit code that says what happened. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { CLI_MAIN_PATH } from '../../scripts/lib/repository.ts';
 import { renameSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CliError } from '../../src/cli/cli-error.ts';
@@ -28,8 +31,8 @@ test('scan prints every key, and a receipt for a part of them needs --limit', as
   expect(await stage.fail(0, ...scan, ...receipt, '--limit=2')).toContain('more items follow');
 });
 
-test('put reads standard input for a dash, except after --', async () => {
-  await pipe('piped\n', 'put', 'dash', '-');
+test('put reads standard input for --file -, and stores a dash after --', async () => {
+  await pipe('piped\n', 'put', 'dash', '--file', '-');
   expect(await stage.do('get', 'dash', '--raw')).toBe('piped\n');
   await pipe('piped\n', 'put', '--', 'dash', '-');
   expect(await stage.do('get', 'dash', '--raw')).toBe('-');
@@ -45,13 +48,40 @@ test('import fails past the end of its file, and names the limit of a large valu
   }
 });
 
-test('get prints no ciphertext', async () => {
+test('get, txn and watch print no ciphertext', async () => {
   await stage.do('seal', 'new', 'acme/');
   await stage.do('put', 'acme/a', 'secret');
   renameSync(stage.path('old/sealing'), stage.path('sealing'));
   for (const flag of ['--raw', '--hex', '--json'])
     expect(await stage.run('get', 'acme/a', flag)).toMatchObject({ code: 7, out: '' });
   expect(await stage.do('export', '--prefix=acme/')).toContain('acme/a');
+  await stage.do('put', 'word', 'sealed');
+  const reads = JSON.stringify({ then: ['acme/a', 'word'].map((key) => ({ type: 'get', key })) });
+  const { out, err } = await pipe(reads, 'txn');
+  expect([out, err]).toEqual([
+    'then\nget sealed\nget "sealed"\n',
+    expect.stringContaining('missing here'),
+  ]);
+  expect((await pipe(reads, 'txn', '--json')).out).toContain('{"type":"get","sealed":true,');
+  for (const [flags, expected] of [
+    [[], /^note: values are sealed/u],
+    [['--json'], /^\{"key":"acme\/a","sealed":true,/u],
+  ] as const) {
+    const child = spawn(process.execPath, [
+      CLI_MAIN_PATH,
+      'watch',
+      'acme/a',
+      '-c',
+      stage.path('old'),
+      ...flags,
+    ]);
+    const first: unknown = await Promise.race(
+      [child.stdout, child.stderr].map((each) => once(each, 'data')),
+    );
+    child.kill();
+    await once(child, 'exit');
+    expect(String(first)).toMatch(expected);
+  }
 });
 
 test.for([

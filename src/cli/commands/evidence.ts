@@ -244,6 +244,7 @@ interface WatchFlags extends ClientFlags {
 
 function watch(session: CliSession<WatchFlags>): Promise<void> {
   const { stop, flags } = session;
+  session.endWithReader();
   const watcher = new EvidenceWatchFormatter();
   return repeatUntilAborted(stop, flags.every, async () => {
     const view = await fetchEvidence(session);
