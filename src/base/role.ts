@@ -154,6 +154,22 @@ export function mayWrite(role: string): boolean {
   return parseRole(role).write.length > 0;
 }
 
+/** The rights of one role that another lacks. An empty prefix stands for all keys. */
+export interface MissingRights extends Readonly<Record<AccessMode, readonly string[]>> {
+  readonly privileges: readonly AdminPrivilege[];
+}
+
+export function rightsMissingFrom(role: string, other: string): MissingRights {
+  const prefixes = (access: AccessMode): readonly string[] =>
+    [...new Set(permittedPrefixes(other === 'admin' ? 'writer' : other, access))].filter(
+      (prefix) => !mayAccess(role, access, prefixInterval(prefix)),
+    );
+  const privileges = ADMIN_PRIVILEGES.filter(
+    (each) => roleHasPrivilege(other, each) && !roleHasPrivilege(role, each),
+  );
+  return { read: prefixes('read'), write: prefixes('write'), privileges };
+}
+
 /** Adds the right to write a prefix to a role. Advice must name the whole role, because a new role replaces the old one. */
 export function withWriter(role: string, prefix: string): string {
   return `${role},writer:${prefix}`;

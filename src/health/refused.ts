@@ -2,7 +2,7 @@
 import { DEFAULT_INVOCATION, type Invocation } from '../base/hint.ts';
 import { wildcardWarning } from '../base/prefix.ts';
 import { permittedPrefixes } from '../base/role.ts';
-import { formatAge, groupDigits } from '../base/text.ts';
+import { formatAge, groupDigits, pluralize } from '../base/text.ts';
 import type { ClientRecord } from '../consensus/model/configuration.ts';
 import type { RefusalSummary } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
@@ -39,11 +39,36 @@ export function diagnoseRefusals(
   recent.sort((a, b) => a.agoMs - b.agoMs);
   const limit = recent.find(({ code }) => code === CONNECTION_LIMIT);
   const others = recent.filter(({ code }) => code !== CONNECTION_LIMIT);
-  const cause = diagnoseRequests(view, client, others, keepsHistory, run);
+  const causes = [
+    diagnoseDeniedEtcdWrites(view),
+    diagnoseRequests(view, client, others, keepsHistory, run),
+  ].filter((each) => each !== null);
+  const last = causes.at(-1);
+  const cause =
+    last === undefined ? null : { ...last, text: causes.map((each) => each.text).join('; ') };
   if (limit === undefined) return cause;
   // L2: a limit on connections is always named, whichever key asks, because the refused key cannot ask.
   const text = [...(cause === null ? [] : [cause.text]), describeRefusal(view, limit)].join('; ');
   return { code: cause?.code ?? limit.code, text, detail: { ...cause?.detail, refusals: recent } };
+}
+
+/** W15: a node's etcd API denies these writes itself, so they never become requests. */
+function diagnoseDeniedEtcdWrites({
+  reports,
+  configuration,
+}: ClusterView): ClusterDiagnosis | null {
+  const denials = [...reports].flatMap(([node, { deniedEtcdWrites: denied }]) =>
+    denied !== undefined && denied.agoMs <= RECENT_MS ? { node, ...denied } : [],
+  );
+  if (denials.length === 0) return null;
+  const texts = denials.map(({ node, count, agoMs }) => {
+    const role = configuration.clients.find(({ name }) => name === node)?.role;
+    const own = role === undefined ? '' : `, and its client has the role ${role}`;
+    return `${node} denied ${pluralize(count, 'etcd write')}, the last ${formatAge(agoMs)} ago${own}`;
+  });
+  const advice =
+    "the roles of both the node and the program must allow a write. If the node's is too weak, its log names the remedy, as etcd-write-denied";
+  return { code: 'forbidden', text: [...texts, advice].join('; '), detail: { denials } };
 }
 
 /** `refusals` begins with the newest. */

@@ -27,7 +27,19 @@ test.for<[string, Record<string, object>, string[]]>([
 });
 
 test.for<[string, string[], string[], string[]]>([
-  ['two readers run', ['n1', 'n2'], ['n1', 'n2'], []],
+  ['three readers run', ['n1', 'n2', 'n3'], ['n1', 'n2', 'n3'], []],
+  [
+    'two voters have a client',
+    ['n1', 'n2'],
+    ['n1', 'n2'],
+    ['after 1 more failure. Give n3 and n4 a client'],
+  ],
+  [
+    'two of four readers run',
+    ['n1', 'n2', 'n3', 'n4'],
+    ['n1', 'n2'],
+    ['after 1 more failure. Start more voters'],
+  ],
   ['one reader runs', ['n1', 'n2'], ['n1'], [COMPACTS, ENDS]],
   ['the second one is no voter', ['n1', 'n2', 'n5'], ['n1', 'n5'], [COMPACTS, ENDS]],
   ['one voter has a client', ['n1'], ['n1'], ['fewer than 2 voters have a client', ENDS]],

@@ -111,3 +111,12 @@ test('member replace exchanges the clients in one change, unless the name stays'
   await stage.do('member', 'replace', 'spare3', again);
   expect(await rolesOfSpares()).toEqual(['spare3 writer:b/']);
 });
+
+test('client role names the rights that it takes away', async () => {
+  await stage.do('client', 'add', 'narrowed', '--role=backup,reader,writer:a/');
+  const change = (role: string) => stage.fail(0, 'client', 'role', 'narrowed', role);
+  expect(await change('backup,reader,writer:a/,writer:b/')).not.toContain('loses');
+  expect(await change('writer:b/')).toContain(
+    'narrowed loses the right to read all keys, and to write all below a/, and to make backups',
+  );
+});

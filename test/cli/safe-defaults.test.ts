@@ -43,7 +43,7 @@ test.for([
 test('init says how programs can write, and what needs plain links', async () => {
   const { err } = await stage.run('init', stage.path('old'), '--service=etcd', REMOTE);
   expect(err).toMatch(
-    /--unencrypted.*gateway .* --key writer.*client role .*node1 writer:PREFIX/su,
+    /--unencrypted.*gateway .* --key writer.*client role .*node1 reader,writer:PREFIX/su,
   );
 });
 

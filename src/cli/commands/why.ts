@@ -114,9 +114,10 @@ function diagnose(
       const answering = `${reports.size} of ${pluralize(configuration.members.length, 'node')}`;
       const none = `${answering} answered, and none has refused a request in the last 10 minutes`;
       const role = client === undefined ? 'is not listed' : `has the role ${client.role}`;
-      const healthy = [none, `the client ${name} ${role}`, ...space].join('; ');
-      const keepsHistory = cluster.genesis.document.service === 'etcd';
-      return [(client && diagnoseRefusals(view, client, keepsHistory, run)) ?? null, healthy];
+      const isEtcd = cluster.genesis.document.service === 'etcd';
+      const gateways = isEtcd ? ['a gateway denies writes itself, and logs etcd-write-denied'] : [];
+      const healthy = [none, `the client ${name} ${role}`, ...space, ...gateways].join('; ');
+      return [(client && diagnoseRefusals(view, client, isEtcd, run)) ?? null, healthy];
     }
   }
 }

@@ -57,7 +57,7 @@ function checkNodeRoles({ document, configuration }: ExaminedSettings): readonly
         'node roles',
         `the client ${name} has the role ${role}, so that machine alone can delete all keys`,
         (run) =>
-          `unless its programs need all keys, run: ${run.asAdmin('client role')} ${name} reader, or give it their role, such as writer:PREFIX`,
+          `unless its programs need all keys, run: ${run.asAdmin('client role')} ${name} reader, or reader,writer:PREFIX if they write. With writer:PREFIX alone, their reads of other keys end, too`,
       ),
     );
   if (hasVotedMaintenance(document)) return writers;
@@ -78,7 +78,7 @@ function checkClientRoles({ document, configuration }: ExaminedSettings): readon
     .flatMap(({ name }) => (name === DEFAULT_CLIENT_NAME ? [] : name));
   if (names.length === 0) return [];
   const text: Hint = (run) =>
-    `${formatList(names)} may delete all keys; if that is not intended, run: ${run.asAdmin('client role')} ${names[0]} writer:PREFIX`;
+    `${formatList(names)} may delete all keys; if that is not intended, run: ${run.asAdmin('client role')} ${names[0]} writer:PREFIX. Its reads of other keys then end, too, unless you give it reader,writer:PREFIX`;
   return [okFinding('client roles', text)];
 }
 

@@ -1,7 +1,7 @@
 /** L1, W1: says what a cluster with nodes on other machines refuses by default, and how to allow it. */
 import type { Invocation } from '../../base/hint.ts';
-import { mayWrite, permittedPrefixes } from '../../base/role.ts';
-import { formatList } from '../../base/text.ts';
+import { mayWrite, permittedPrefixes, withWriter } from '../../base/role.ts';
+import { formatList, shellQuote } from '../../base/text.ts';
 import { leavesLoopback } from '../../client/admin/remote-defaults.ts';
 import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
 import { hasRemoteNode } from '../../wire/address.ts';
@@ -21,12 +21,12 @@ export function clientsOfNodes({ clients, members }: Configuration): readonly Cl
 
 /** For an etcd cluster: names the nodes whose programs cannot write. */
 export function readingNodeNotes(configuration: Configuration, run: Invocation): readonly string[] {
-  const names = clientsOfNodes(configuration).flatMap(({ name, role }) =>
-    mayWrite(role) ? [] : name,
-  );
-  if (names.length === 0) return [];
+  const readers = clientsOfNodes(configuration).filter(({ role }) => !mayWrite(role));
+  const [first] = readers;
+  if (first === undefined) return [];
+  const names = readers.map(({ name }) => name);
   return [
-    `etcd programs can only read through ${formatList(names)}, so that no single machine can destroy the data. Let them write through a gateway on a machine without a node, or give their node only what they need: ${run.asAdmin('client role')} ${names[0]} writer:PREFIX`,
+    `etcd programs can only read through ${formatList(names)}, so that no single machine can destroy the data. Let them write through a gateway on a machine without a node, or give their node only what they need: ${run.asAdmin('client role')} ${first.name} ${shellQuote(withWriter(first.role, 'PREFIX'))}`,
   ];
 }
 

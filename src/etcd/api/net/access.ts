@@ -27,6 +27,8 @@ export interface AccessControlDeps {
   ) => Promise<boolean>;
   /** Rejects unless a quorum answers. */
   readonly confirmQuorum?: () => Promise<unknown>;
+  /** Called for each write that the caller's role, or that of the server's own client, does not allow. */
+  readonly onDeniedWrite?: (() => void) | undefined;
   /** Called once for each role of the server's own client, when that role is too weak for a caller's write. */
   readonly onOwnDenial?: (role: Role) => void;
 }
@@ -48,7 +50,7 @@ function isLinearizableRange(
 
 /** The owners of leases are not looked up, so this finds only the denials that the request alone explains. */
 function deniesWrite(role: Role, method: string, request: object): boolean {
-  if (method === 'etcdserverpb.KV.Range') return false;
+  if (role === 'writer' || role === 'admin' || method === 'etcdserverpb.KV.Range') return false;
   if (method === 'etcdserverpb.KV.Compact') return !mayCompact(role);
   if (method === 'etcdserverpb.Lease.LeaseGrant') return !mayWrite(role);
   const { keys } = keysAndLeasesOfCall(method, request);
@@ -100,15 +102,17 @@ export class AccessControl {
     return role;
   }
 
-  /** W15: the caller gets only etcd's `permission denied`, so the log must name the remedy. */
-  #reportOwnDenial(role: Role, method: string, request: object): void {
+  /** W15: the caller gets only etcd's `permission denied`, so the log and the status must show the cause. */
+  #reportDeniedWrite(role: Role, method: string, request: object): void {
     const own = this.#deps.ownRole();
-    if (own === null || own === 'writer' || own === 'admin' || own === this.#reportedRole) return;
-    if (!deniesWrite(own, method, request)) return;
+    const isCallerDenied = deniesWrite(role, method, request);
+    const isOwnDenied =
+      own === role ? isCallerDenied : own !== null && deniesWrite(own, method, request);
+    if (isCallerDenied || isOwnDenied) this.#deps.onDeniedWrite?.();
     // A stronger role for the server would not help a caller whose own role is too weak.
-    if (role !== own && deniesWrite(role, method, request)) return;
+    if (own === null || !isOwnDenied || (role !== own && isCallerDenied)) return;
+    if (own !== this.#reportedRole) this.#deps.onOwnDenial?.(own);
     this.#reportedRole = own;
-    this.#deps.onOwnDenial?.(own);
   }
 
   /** Checks the rights for a request, and for each further request of a stream. @throws EtcdError */
@@ -119,7 +123,7 @@ export class AccessControl {
     caller: WaitingEtcdCaller,
   ): Promise<void> {
     const role = this.roleOf(socket);
-    this.#reportOwnDenial(role, method, request);
+    this.#reportDeniedWrite(role, method, request);
     if (role === 'writer' || role === 'admin') return;
     if (method === 'etcdserverpb.KV.Compact' && mayCompact(role)) return;
     const { keys, leases } = keysAndLeasesOfCall(method, request);
@@ -130,7 +134,10 @@ export class AccessControl {
     }
     if (leases === undefined || permitsAccesses(role, [accessToAllKeys(leases.access)])) return;
     const usage = { role, access: leases.access };
-    for (const lease of leases.ids)
-      if (!(await this.#deps.mayUseLease(usage, lease, caller))) throw etcdError('forbidden');
+    for (const lease of leases.ids) {
+      if (await this.#deps.mayUseLease(usage, lease, caller)) continue;
+      if (leases.access === 'write') this.#deps.onDeniedWrite?.();
+      throw etcdError('forbidden');
+    }
   }
 }
