@@ -50,6 +50,7 @@ export class FakeRecentChanges {
       answerChangesMax: this.answerChangesMax,
       slotsLeft: Infinity,
       keepReplaced: () => undefined,
+      hold: () => null,
       dueKeys: () => [],
     }) as Uint8Array;
   }

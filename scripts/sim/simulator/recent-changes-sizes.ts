@@ -13,6 +13,8 @@ export const ROOMY_RECENT_CHANGES: RecentChangesSizes = {
   keyBytes: 262_144,
   smallBytes: 1_048_576,
   largeBytes: 4_194_304,
+  heldRecords: 1_024,
+  heldBytes: 1_048_576,
 };
 
 /** Each size is, with some chance, so small that a run exceeds it. */
@@ -28,5 +30,7 @@ export function randomRecentChangesSizes(random: Random): RecentChangesSizes {
     smallRecordBytesMax: 64,
     replacedBytesMax: draw('replacedBytesMax', 40, 400),
     answerChangesMax: random.pick([1, 2, 5, ROOMY_RECENT_CHANGES.answerChangesMax]),
+    heldRecords: draw('heldRecords', 2, 8),
+    heldBytes: draw('heldBytes', 256, 2_048),
   };
 }

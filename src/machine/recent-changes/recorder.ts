@@ -7,6 +7,7 @@ import type { EntryToExecute, RecentChangesEvents } from '../machine.ts';
 import type { WriteOverlay } from '../overlay.ts';
 import type { DueKeys, RecentChangesView } from './view.ts';
 import type { RawMachine } from '../raw.ts';
+import { HeldRecords } from './held-records.ts';
 import { RecentChangesTable, type RecentChangesSizes } from './table.ts';
 
 export interface RecentChangesOptions {
@@ -31,6 +32,7 @@ const NO_RECORD = new Uint8Array();
 export class ChangeRecorder implements RecentChangesEvents {
   readonly #deps: ChangeRecorderDeps;
   readonly #table: RecentChangesTable;
+  readonly #held: HeldRecords;
   #keepUntilMs = -Infinity;
   /** What is known of the applied state's due keys, or the read that will find them. */
   #due: DueKeysRead | Promise<DueKeys> = { keys: [], untilMs: -Infinity };
@@ -38,11 +40,13 @@ export class ChangeRecorder implements RecentChangesEvents {
   constructor(deps: ChangeRecorderDeps) {
     this.#deps = deps;
     this.#table = new RecentChangesTable(deps.sizes);
+    this.#held = new HeldRecords(this.#table, deps.sizes);
   }
 
   /** K6: begins again with the state at this index. */
   reset(applied: number): void {
     this.#table.reset(applied);
+    this.#held.forget(() => true);
     this.#due = { keys: [], untilMs: -Infinity };
   }
 
@@ -71,10 +75,22 @@ export class ChangeRecorder implements RecentChangesEvents {
         replacedAt = replaced ? (machine.writtenAt?.(key, replaced) ?? NOT_READ) : NOTHING_REPLACED;
       }
       const type = value === null ? (isExpiry ? 'expire' : 'delete') : 'put';
-      this.#table.add({ index, type, key, record: value ?? NO_RECORD, replaced, replacedAt });
+      const record = value ?? NO_RECORD;
+      const change = { index, type, key, record, replaced, replacedAt } as const;
+      this.#table.add(change);
+      this.#held.add(change);
     }
     if (expiry?.hasExpiredLeft === true) this.#table.addBacklog({ index, timestamp });
-    for (const former of formerRoles) this.#table.addFormerRole({ index, ...former });
+    for (const former of formerRoles) {
+      this.#table.addFormerRole({ index, ...former });
+      // P2: the client's scans must begin again, so that the table checks its former roles.
+      this.#held.forget(({ client }) => client === former.client);
+    }
+  }
+
+  tick(): void {
+    const nowMs = this.#deps.monotonicMs();
+    this.#held.forget(({ untilMs }) => untilMs <= nowMs);
   }
 
   /** Call this once the entry is written. Its state has no due key before the time that its sweep has found. */
@@ -108,6 +124,7 @@ export class ChangeRecorder implements RecentChangesEvents {
       answerChangesMax: sizes.answerChangesMax,
       slotsLeft: sizes.changes,
       keepReplaced: () => void (this.#keepUntilMs = monotonicMs() + KEEP_REPLACED_MS),
+      hold: (scan) => this.#held.keep(scan, this.#keepUntilMs),
       dueKeys: () => this.dueKeys(),
     };
   }

@@ -2,6 +2,28 @@
 
 const NO_BYTES = new Uint8Array();
 
+declare function structuredClone(value: unknown, options: { transfer: unknown[] }): unknown;
+
+/**
+ * Returns the memory of long-lived arrays, for which an idle node might never run a full garbage collection. The transfer
+ * gives the memory to new objects, which the next minor collection frees.
+ */
+export function freeNow(...arrays: readonly ArrayBufferView[]): void {
+  const transfer = arrays.map(({ buffer }) => buffer);
+  structuredClone(transfer, { transfer });
+}
+
+/** The first position from `low` up to `high` that is late enough. All later ones must be so, too. */
+export function firstPosition(low: number, high: number, isLate: (at: number) => boolean): number {
+  let [first, end] = [low, high];
+  while (first < end) {
+    const middle = Math.floor((first + end) / 2);
+    if (isLate(middle)) end = middle;
+    else first = middle + 1;
+  }
+  return first;
+}
+
 /** A buffer in which new bytes overwrite the oldest. An _offset_ counts all bytes that were ever written. */
 export class ByteRing {
   readonly #bytes: Uint8Array;
@@ -35,6 +57,10 @@ export class ByteRing {
     const at = offset % this.#bytes.length;
     return this.has(offset) ? this.#bytes.subarray(at, at + length) : null;
   }
+
+  free(): void {
+    freeNow(this.#bytes);
+  }
 }
 
 /** For each slot of a table, some bytes in the ring for their length. */
@@ -63,5 +89,10 @@ export class RingColumn {
     const length = this.#lengths[slot] as number;
     if (length <= 0) return length === 0 ? NO_BYTES : null;
     return this.#ringFor(length).get(this.offsetOf(slot), length);
+  }
+
+  /** Leaves the rings alone. */
+  free(): void {
+    freeNow(this.#offsets, this.#lengths);
   }
 }

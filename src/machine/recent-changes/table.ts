@@ -12,9 +12,10 @@ import {
   type RecentChange,
   type RecentChangesReader,
 } from './view.ts';
-import { ByteRing, RingColumn } from './rings.ts';
+import type { HeldListSizes } from './held-list.ts';
+import { ByteRing, firstPosition, RingColumn } from './rings.ts';
 
-export interface RecentChangesSizes {
+export interface RecentChangesSizes extends HeldListSizes {
   /** The slots of the table: a multiple of `blockChanges`. */
   readonly changes: number;
   /** A query skips a block of this many slots, at most 65,536, if no key in it is in its range. */
@@ -40,7 +41,9 @@ export const RECENT_CHANGES_SIZES: RecentChangesSizes = {
   smallBytes: 12 * MIB,
   largeBytes: 24 * MIB,
   smallRecordBytesMax: 16_384,
-  replacedBytesMax: 16 * MIB,
+  replacedBytesMax: 64 * MIB,
+  heldRecords: 262_144,
+  heldBytes: 64 * MIB,
   answerChangesMax: 8_192,
 };
 
@@ -166,17 +169,16 @@ export class RecentChangesTable implements RecentChangesReader {
     return 4 * (changes / this.#sizes.changes + keyBytes / this.#sizes.keyBytes);
   }
 
-  *read({ start, end }: KeyInterval, after: number): Generator<RecentChange, void, undefined> {
+  *read(range: KeyInterval, after: number): Generator<RecentChange, void, undefined> {
     const { changes, blockChanges } = this.#sizes;
     let position = this.#firstAfter(after);
     while (position < this.#end) {
       const block = position - (position % blockChanges);
       const next = Math.min(block + blockChanges, this.#end);
-      if (!this.#mayHave(block, { start, end })) position = next;
+      if (!this.#mayHave(block, range)) position = next;
       for (; position < next; position++) {
         const key = this.#keyAt(position);
-        if (this.#compare(key, start) < 0 || (end !== null && this.#compare(key, end) >= 0))
-          continue;
+        if (!this.isIn(range, key)) continue;
         const slot = position % changes;
         yield {
           index: this.#indexAt(position),
@@ -188,6 +190,16 @@ export class RecentChangesTable implements RecentChangesReader {
         };
       }
     }
+  }
+
+  /** Counts as examined. */
+  isIn({ start, end }: KeyInterval, key: Uint8Array): boolean {
+    return this.#compare(key, start) >= 0 && (end === null || this.#compare(key, end) < 0);
+  }
+
+  /** The entry of the last change that was added. */
+  get newestIndex(): number {
+    return this.#indexAt(this.#end - 1);
   }
 
   #indexAt(position: number): number {
@@ -205,13 +217,7 @@ export class RecentChangesTable implements RecentChangesReader {
 
   /** The position of the first change of an entry above `after`. */
   #firstAfter(after: number): number {
-    let [low, high] = [this.#first, this.#end];
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (this.#indexAt(middle) <= after) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstPosition(this.#first, this.#end, (at) => this.#indexAt(at) > after);
   }
 
   /** Searches a full block, which is sorted on its first use. Otherwise each quiet feed would examine each write. */

@@ -39,6 +39,13 @@ export interface RecentChangesReader {
 /** X3: the keys that have expired by this node's clock, and are not deleted yet, in order; null for too many. */
 export type DueKeys = readonly Uint8Array[] | null;
 
+/** What a scan wants: the records of its range that were written up to `moment`, and replaced above `after`. */
+export interface ScanInterest extends KeyInterval {
+  readonly client: string;
+  readonly moment: number;
+  readonly after: number;
+}
+
 /** The queries of one round share this object. */
 export interface RecentChangesView {
   readonly reader: RecentChangesReader;
@@ -50,5 +57,7 @@ export interface RecentChangesView {
   slotsLeft: number;
   /** Makes the node keep replaced records for a while. */
   keepReplaced(): void;
+  /** Makes the node hold what a scan wants, and returns at least that; null if only the table may have it all. */
+  hold(scan: ScanInterest): Iterable<RecentChange> | null;
   dueKeys(): DueKeys | Promise<DueKeys>;
 }

@@ -171,7 +171,7 @@ test.each<
   ],
   ['memory within the limit', { peakBytes: ATTACK_TOLERANCES.peakBytesMax }, null],
   ['memory that the system does not report', { peakBytes: null }, null],
-  ['more memory', { peakBytes: 2 ** 30 }, 'an honest node used 1024 MiB; the limit is 568 MiB'],
+  ['more memory', { peakBytes: 2 ** 30 }, 'an honest node used 1024 MiB; the limit is 644 MiB'],
 ])('%s', (_, change, guarantee, by) => {
   const told = broken(change, by);
   expect(told).toHaveLength(guarantee === null ? 0 : 1);

@@ -212,3 +212,48 @@ test('C17: the queries and answers keep their bytes', async () => {
     ]
   `);
 });
+
+/** A scan of the state after entry 1, whose one replaced record the table has lost to writes of another key. */
+async function openNodeWithScan() {
+  const node = await openNode({ changes: 16, smallBytes: 256 });
+  const scan = { after: 1, replacedOf: 1 };
+  await node.run(put('m/a', 'old'));
+  await node.ask(scan);
+  await node.run(put('m/a', 'new'));
+  for (let count = 0; count < 20; count++) await node.run(put('other', 'x'.repeat(50)));
+  return { ...node, scan };
+}
+
+test('C16: a running scan keeps its replaced records, but no other client gets them', async () => {
+  const { lines, scan } = await openNodeWithScan();
+  expect(await lines(scan)).toEqual(['2 put m/a old']);
+  expect(await lines({ after: 1 })).toBe('history-lost');
+  expect(await lines(scan, { id: fixture.BOB, role: 'reader' })).toBe('history-lost');
+  expect(await lines({ ...scan, start: utf8('a') })).toBe('history-lost');
+  expect(await lines(scan, { ...READER, role: 'reader:n/' })).toBe('forbidden');
+});
+
+test('C16: a scan that has not asked for a minute loses its records, also without an entry', async () => {
+  const { machine, clock, lines, scan } = await openNodeWithScan();
+  const linesAt = (monotonicMs: number) => {
+    clock.monotonicMs = monotonicMs;
+    machine.recentChanges!.tick();
+    return lines(scan);
+  };
+  expect(await linesAt(59_999)).toEqual(['2 put m/a old']);
+  expect(await linesAt(119_998)).toEqual(['2 put m/a old']);
+  expect(await linesAt(179_998)).toBe('history-lost');
+});
+
+test('P2: a client gets no held record from a time when its role did not cover the range', async () => {
+  const { machine, run, lines, scan } = await openNodeWithScan();
+  const endRole = (role: string) =>
+    machine.apply({
+      ...fixture.entryAt(machine.applied.index + 1, []),
+      formerRoles: [{ client: READER.id, role }],
+    });
+  await endRole('reader');
+  await run(put('m/a', 'secret'));
+  await endRole('reader:n/');
+  expect(await lines(scan)).toBe('history-lost');
+});

@@ -133,5 +133,8 @@ test("L2: the recent changes fit their share of a node's memory", () => {
   // Three columns of offsets and lengths, two indexes, a type and a place in its block.
   const slotBytes = 3 * 12 + 2 * 8 + 1 + 2;
   const bytes = changes * slotBytes + keyBytes + smallBytes + largeBytes;
-  expect(bytes).toBeLessThanOrEqual(limits.recentChangesReserveBytes);
+  // A held record has two columns of offsets and lengths, three indexes, a type and a flag.
+  const { heldRecords, heldBytes } = RECENT_CHANGES_SIZES;
+  const held = heldRecords * (2 * 12 + 3 * 8 + 2) + heldBytes;
+  expect(bytes + held).toBeLessThanOrEqual(limits.recentChangesReserveBytes);
 });
