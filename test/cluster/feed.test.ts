@@ -74,6 +74,26 @@ test.for(['tangaroa', 'raft'])(
   },
 );
 
+test('C18: with --progress, watch prints the newer cursors of a quiet prefix', async () => {
+  await using cluster = await RealCluster.make(1);
+  await cluster.start();
+  await using client = await cluster.client('writer');
+  await client.put('m/a', 'old');
+  const watch = (...flags: string[]) => start(cluster, 'watch', '--prefix=m/', '--json', ...flags);
+  const [plain, live] = [watch(), watch('--progress')];
+  await expect.poll(() => [plain, live].flatMap((run) => run.lines()), PATIENCE).toHaveLength(2);
+  const { cursor } = JSON.parse(live.lines()[0]!) as { cursor: string };
+  const resumed = watch('--progress', `--after=${cursor}`);
+  await expect.poll(resumed.lines, PATIENCE).not.toEqual([]);
+  const { index } = await client.put('other', '');
+  const indexOfLastLine = ({ lines }: typeof live) =>
+    Number(/^\{"cursor":"\w+-(\d+)"\}$/u.exec(lines().at(-1)!)?.[1]);
+  for (const run of [live, resumed])
+    await expect.poll(() => indexOfLastLine(run), PATIENCE).toBeGreaterThanOrEqual(index);
+  expect(plain.lines()).toHaveLength(1);
+  expect(await cluster.run(['watch', '--prefix=m/', '--progress'])).toMatchObject({ code: 2 });
+});
+
 test('C19: export shows one moment, or exits with 14; with --no-snapshot it says that it may not', async () => {
   await using cluster = await RealCluster.make(1);
   await cluster.start();

@@ -12,4 +12,6 @@ export interface FeedDeps {
   readonly sealer: Sealer | undefined;
   readonly clusterId: string;
   readonly readPage: PageReader;
+  /** The most items in a page of a watch, or of a feed that begins with the items. */
+  readonly pageItems: number;
 }

@@ -1,8 +1,12 @@
 /** C19: a copy of the items of a range, which the change feed keeps up to date. */
-import { toBinaryString } from '../../base/bytes.ts';
+import { compareBytes, toBinaryString } from '../../base/bytes.ts';
 import type { Item, KeyChange } from '../api.ts';
 import { clientError } from '../error-messages.ts';
 import { HELD_BYTES_MAX, heldBytesOf } from './held-bytes.ts';
+
+export function inKeyOrder(items: readonly Item[]): Item[] {
+  return items.toSorted((a, b) => compareBytes(a.key, b.key));
+}
 
 /** Its values stay sealed. Nobody changes its items, so a list of them keeps showing its moment. */
 export class Mirror {

@@ -26,7 +26,8 @@ export function snapshotLostError(
 ): TangaroaError {
   return clientError('history-lost', (run) => {
     const option = run.hasFlags ? '--no-snapshot' : '{ snapshot: false }';
-    return `the scan cannot show one moment, because ${why}: begin again, or let each page show its own moment with ${option}`;
+    const backup = `\`${run.asAdmin('backup')} DIR\` and then \`${run.program} export --backup DIR\` give one moment under any load`;
+    return `the scan cannot show one moment, because ${why}: begin again, or let each page show its own moment with ${option}. ${backup}`;
   });
 }
 

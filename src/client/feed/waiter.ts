@@ -21,6 +21,8 @@ export interface FeedWait {
   readonly replacedOf?: number;
   readonly signal: AbortSignalLike | undefined;
   readonly isStale?: () => boolean;
+  /** False if the caller shows no cursor, and reads the range again after `history-lost`; default: true. */
+  readonly needsProgress?: boolean;
 }
 
 export class FeedWaiter extends WatchWaiter {
@@ -35,14 +37,16 @@ export class FeedWaiter extends WatchWaiter {
   }
 
   /** C9: waits until the range may have changed, or the cursor should move. */
-  async untilChanged({ range, after, replacedOf, signal, isStale }: FeedWait): Promise<void> {
+  async untilChanged(wait: FeedWait): Promise<void> {
+    const { range, after, replacedOf, signal, isStale, needsProgress = true } = wait;
     const { clock, watches } = this.#deps.engine;
     const { start, end } = range;
     const peek = { type: 'peek', start, end, after, replacedOf: replacedOf ?? null } as const;
     const seen = resultDigestPrefix(this.#deps.digest(NO_CHANGES));
     const beganMs = clock.monotonicMs();
+    const quietMs = needsProgress ? PROGRESS_MS : Infinity;
     const isDue = (): boolean => {
-      const pauseMs = watches.connections === this.#connections ? PROGRESS_MS : RECONNECT_MS;
+      const pauseMs = watches.connections === this.#connections ? quietMs : RECONNECT_MS;
       return clock.monotonicMs() >= beganMs + pauseMs || isStale?.() === true;
     };
     await this.changed(

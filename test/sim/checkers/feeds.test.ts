@@ -54,6 +54,7 @@ test('C18, C19: true batches and states pass', () => {
     checker.state('a scan', START, shown(1, true, FIRST_A, FIRST_B));
     checker.state('a scan', START, shown(3, true, SECOND_A, SECOND_B));
     checker.state('a watch', START, shown(1, false, SECOND_A, SECOND_B, BRIEF));
+    checker.loaded(START, 2, [[FIRST_A], [SECOND_A, SECOND_B]]);
     checker.answered(
       encodeBuiltInQueryResult({ type: 'all', results: [encodeError('history-lost')] }),
     );
@@ -86,6 +87,14 @@ test.for<[string, (checker: FeedChecker) => void, string]>([
     (c) => c.state('a watch', START, shown(3, false, FIRST_A, FIRST_B)),
     'never was so',
   ],
+  ['a cursor before the last item', (c) => c.loaded(START, 1, [[FIRST_A]]), 'with initial shows'],
+  [
+    'a page that missed a change',
+    (c) => c.loaded(START, 2, [[FIRST_A], [SECOND_B]]),
+    'with initial shows',
+  ],
+  ['an item twice', (c) => c.loaded(START, 1, [[FIRST_A], [FIRST_A, FIRST_B]]), 'repeats'],
+  ['a stale copy', (c) => c.loaded(c.begin(), 1, [[FIRST_A, FIRST_B]]), 'had been executed'],
   ['a false loss', (c) => c.lost('a scan', START), 'no honest node'],
 ])('C18, C19: the checker reports %s', ([, act, text]) => {
   expect(() => checkAfterFourEntries(act)).toThrow(text);

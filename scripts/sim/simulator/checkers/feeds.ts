@@ -1,6 +1,6 @@
 /** C18, C19: compares feeds, watches of prefixes and scans with the committed log. */
-import { utf8 } from '../../../../src/base/bytes.ts';
-import type { KeyChange } from '../../../../src/client/api.ts';
+import { compareBytes, toHex, utf8 } from '../../../../src/base/bytes.ts';
+import type { Item, KeyChange } from '../../../../src/client/api.ts';
 import { decodeBuiltInQueryResult } from '../../../../src/machine/built-in-query.ts';
 import { readErrorCode } from '../../../../src/machine/error-result.ts';
 import { InvariantViolation } from './checker.ts';
@@ -53,6 +53,24 @@ export class FeedChecker {
   started(start: FeedReadStart, index: number, changes: readonly KeyChange[]): void {
     this.#checkFresh('a feed', start, index);
     this.batch(index, index, changes);
+  }
+
+  /** The batches of a feed with `initial`, up to its first cursor, add up to the range after that entry. */
+  loaded(start: FeedReadStart, index: number, batches: readonly (readonly KeyChange[])[]): void {
+    this.#checkFresh('a feed', start, index);
+    this.#count(batches.length > 1 ? 'initial feeds of several batches' : 'states shown', 1);
+    const copy = new Map<string, Item>();
+    for (const change of batches.flat()) {
+      const key = toHex(change.key);
+      if (change.type !== 'put') copy.delete(key);
+      else if (change.revision > (copy.get(key)?.revision ?? -1n)) copy.set(key, change);
+      else throw new InvariantViolation(this.name, 'a feed with initial repeats or reorders a put');
+    }
+    const items = [...copy.values()].sort((a, b) => compareBytes(a.key, b.key));
+    this.#when(index, () => {
+      const fault = this.history.checkState({ items, index, isExact: true });
+      return fault && `a feed with initial ${fault}`;
+    });
   }
 
   batch(after: number, index: number, changes: readonly KeyChange[]): void {

@@ -1,5 +1,5 @@
 /** A workload for the client library that writes a few keys, and follows, watches and scans them (C18, C19). */
-import type { Item, Operation } from '../../../../src/client/api.ts';
+import type { Item, KeyChange, Operation } from '../../../../src/client/api.ts';
 import type { TangaroaClient } from '../../../../src/client/client.ts';
 import { hasErrorCode, TangaroaError } from '../../../../src/client/errors.ts';
 import type { PageOfScan } from '../../../../src/client/feed/scan.ts';
@@ -55,13 +55,24 @@ export class FeedWorkload {
   /** Follows the keys for a while, like a program that restarts and resumes at its cursor. */
   async #follow(library: TangaroaClient): Promise<void> {
     const { random } = this.#world;
+    // Otherwise most feeds would load only before the first write.
+    if (random.chance(1, 3)) this.#position = null;
+    const initial = random.chance(2, 3);
+    const loading: (readonly KeyChange[])[] = [];
     let start = this.#checker.begin();
     try {
-      for await (const batch of library.changes(RANGE, { after: this.#position?.cursor })) {
-        const index = Number(batch.index);
-        if (this.#position === null) this.#checker.started(start, index, batch.changes);
-        else this.#checker.batch(this.#position.index, index, batch.changes);
-        this.#position = { index, cursor: batch.cursor };
+      const options = { after: this.#position?.cursor, initial };
+      for await (const batch of library.ranges.changes(RANGE, options, random.between(1, 4))) {
+        const [index, { changes, cursor }] = [Number(batch.index), batch];
+        if (this.#position !== null) this.#checker.batch(this.#position.index, index, changes);
+        else if (!initial) this.#checker.started(start, index, changes);
+        else loading.push(changes);
+        if (cursor === null) {
+          await this.#pause();
+          continue;
+        }
+        if (loading.length > 0) this.#checker.loaded(start, index, loading.splice(0));
+        this.#position = { index, cursor };
         await this.#pause();
         if (random.chance(1, 10)) return;
         start = this.#checker.begin();
@@ -75,7 +86,8 @@ export class FeedWorkload {
 
   async #watch(library: TangaroaClient): Promise<void> {
     let start = this.#checker.begin();
-    for await (const { items, index } of library.watch(RANGE)) {
+    const pageItems = this.#world.random.pick([1, 3, KEYS + 1]);
+    for await (const { items, index } of library.ranges.watch(FEED_PREFIX, {}, pageItems)) {
       this.#checker.state('a watch', start, { items, index: Number(index), isExact: false });
       this.#watched = items;
       await this.#pause();
