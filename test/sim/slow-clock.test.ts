@@ -55,3 +55,37 @@ test('N2: f+1 clocks that are ahead do not move the time of the log', async () =
   await put('later', HOUR_MS);
   expect(await has('day')).toBe(true);
 });
+
+test("N2: a slow leader keeps the log's time running while a voter is down", async () => {
+  const { cluster, put, has, nodes } = await open();
+  const slow = nodes[3]!;
+  await put('first', HOUR_MS);
+  await cluster.run(2_000);
+  slow.clock.skewMs = -HOUR_MS;
+  cluster.kill('n1' as NodeId);
+  for (let tries = 0; cluster.leader !== slow.id; tries++) {
+    expect(tries).toBeLessThan(10);
+    nodes.find(({ id }) => id === cluster.leader)?.resign();
+    await cluster.run(12_000);
+    await put('during', HOUR_MS);
+  }
+  await put('session', 2_000);
+  await cluster.run(3_000);
+  expect([cluster.leader, await has('session')]).toEqual([slow.id, false]);
+});
+
+test("N2: the wrong clock of a stopped voter does not help f+1 others to move the log's time", async () => {
+  const { cluster, put, has, nodes } = await open();
+  await put('day', 24 * HOUR_MS);
+  const [stopped, ...others] = [nodes[3]!, ...nodes.slice(0, 2)];
+  stopped.clock.skewMs = 365 * 24 * HOUR_MS;
+  await cluster.run(2_000);
+  cluster.kill(stopped.id);
+  for (const { clock } of others) clock.skewMs = 365 * 24 * HOUR_MS;
+  await cluster.run(2_000);
+  await put('during', HOUR_MS).catch(() => null);
+  for (const { clock } of nodes) clock.skewMs = 0;
+  await cluster.run(2_000);
+  await put('later', HOUR_MS);
+  expect(await has('day')).toBe(true);
+});
