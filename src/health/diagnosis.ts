@@ -9,6 +9,8 @@ export const DIAGNOSIS_CODES = {
     'nodes executed the same log and have different states, so that no f+1 of them give the same answer. If your own state machine runs, compare their time zones, locales and versions of Node.js',
   'log-ahead':
     "the clocks were ahead, and the log's time cannot go back: writes succeed, but no value expires until the clocks have caught up",
+  'slow-clock':
+    "the leader's clock is behind, and no quorum of other voters corrects it: writes succeed, but values may expire late",
   'change-waits':
     'writes succeed, but a change of voters waits for a node, and no other such change can begin',
   backlog:

@@ -16,15 +16,16 @@ import {
   type ClusterView,
 } from '../../health/cluster-view.ts';
 import { describeStateDifferences } from '../../health/divergence.ts';
-import { diagnoseLogClockSkew } from '../../health/log-time.ts';
+import { diagnoseLogClockSkew, diagnoseSlowLeaderClock } from '../../health/log-time.ts';
 import { describeEtcdOutage } from '../../health/overview.ts';
 import { diagnoseRefusals } from '../../health/refused.ts';
 import { requestsExecutedBetween, lastSlowLeader, diagnoseSlowness } from '../../health/slow.ts';
 import { spaceUsageByPrefix, describeSpaceUsed } from '../../health/space.ts';
 import { diagnoseStall } from '../../health/stalled.ts';
+import { describeClockSkew } from '../../replica/clocks.ts';
 import { CliError } from '../cli-error.ts';
 import { cliHandlerWithClient, type CliSession } from '../cluster/session.ts';
-import { fetchClusterStatus } from '../cluster/status.ts';
+import { fetchClusterStatus, type ClusterStatus } from '../cluster/status.ts';
 import { STATUS_QUERY_FLAGS, durationFlag, type ClientFlags } from '../flags.ts';
 import type { CliCommand } from '../command.ts';
 import { describeJoiningNode } from '../output/change-progress.ts';
@@ -33,7 +34,7 @@ import { joinLines, printResult } from '../output/text.ts';
 const OBSERVE_MS = 1_000;
 
 /** The causes of a stall that do not stop writes. */
-const WRITES_SUCCEED: readonly string[] = ['log-ahead', 'change-waits'];
+const WRITES_SUCCEED: readonly string[] = ['log-ahead', 'slow-clock', 'change-waits'];
 
 const SYMPTOMS = ['stalled', 'refused', 'slow'] as const;
 type Symptom = (typeof SYMPTOMS)[number];
@@ -54,7 +55,7 @@ interface WhyFlags extends ClientFlags {
   readonly look: number;
 }
 
-async function fetchView(session: CliSession): Promise<ClusterView> {
+async function fetchView(session: CliSession): Promise<ClusterStatus> {
   const view = await fetchClusterStatus(session, session.call.timeoutMs);
   session.call.signal.throwIfAborted();
   return view;
@@ -64,7 +65,7 @@ async function fetchView(session: CliSession): Promise<ClusterView> {
 function diagnose(
   symptom: Symptom,
   session: CliSession<WhyFlags>,
-  view: ClusterView,
+  view: ClusterStatus,
   earlier: ClusterView,
 ): readonly [ClusterDiagnosis | null, string] {
   const { name, cluster, flags } = session;
@@ -80,21 +81,28 @@ function diagnose(
         const text = describeEtcdOutage(report);
         return text === null ? [] : [`${id} ${text}`];
       });
+      const clocks = view.clocks.map(describeClockSkew);
       const notes = [
         ...describeNodeFaults(view, ids, run),
         ...describeExhaustedTolerance(view),
         ...describeBrokenLinks(view),
         ...unserved,
         ...differences,
+        ...clocks,
       ];
       const led = leader === null ? 'no leader is known yet in' : `${leader} leads`;
       const healthy = `nothing is stalled: the log is committed up to index ${groupDigits(confirmedCommitIndex(view))}, and ${led} term ${groupDigits(term)}`;
       const stall = diagnoseStall(view, earlier, run.program);
       // A backlog explains missing signatures, because nodes stop ordering and accepting entries during a long one.
       const cause = stall === null || stall.code === 'not-signed' ? (backlog ?? stall) : stall;
-      const lesser = diagnoseLogClockSkew(view) ?? diagnoseWaitingChange(view, run);
-      const noted = lesser && { ...lesser, text: [lesser.text, ...notes].join('; ') };
-      return [cause ?? noted, [healthy, ...notes].join('; ')];
+      const lesser =
+        diagnoseLogClockSkew(view) ??
+        // `view.clocks` allows for the time that the query took.
+        (clocks.length > 0 ? diagnoseSlowLeaderClock(view, earlier) : null) ??
+        diagnoseWaitingChange(view, run);
+      // N2: a voter with a wrong clock withholds its signature.
+      const found = cause === null ? withNotes(lesser, notes) : withNotes(cause, clocks);
+      return [found, [healthy, ...notes].join('; ')];
     }
     case 'slow': {
       const executed = requestsExecutedBetween(view, earlier);
@@ -120,6 +128,13 @@ function diagnose(
       return [(client && diagnoseRefusals(view, client, isEtcd, run)) ?? null, healthy];
     }
   }
+}
+
+function withNotes(
+  cause: ClusterDiagnosis | null,
+  notes: readonly string[],
+): ClusterDiagnosis | null {
+  return cause && { ...cause, text: [cause.text, ...notes].join('; ') };
 }
 
 /** G7: names the nodes for which a change of voters waits; null if there are none. */
