@@ -1,6 +1,6 @@
 /** Reads a secret from a pipe, without blocking a thread of Node's pool while the pipe has no writer. */
-import { read, statSync } from 'node:fs';
-import { constants, open } from 'node:fs/promises';
+import { read } from 'node:fs';
+import { constants, open, stat } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { limits } from '../base/limits.ts';
@@ -13,9 +13,9 @@ const INHERITED = /^\/(?:dev\/stdin|(?:dev|proc\/self)\/fd\/(\d+))$/u;
 export const EMPTY_PIPE_REASON = 'is an empty pipe: its writer has failed, or it was read already';
 
 /** A socket counts if it is inherited, because Node.js gives its children sockets in place of pipes. */
-export function isPipe(path: string): boolean {
+export async function isPipe(path: string): Promise<boolean> {
   try {
-    const stats = statSync(path);
+    const stats = await stat(path);
     return stats.isFIFO() || (stats.isSocket() && INHERITED.test(path));
   } catch {
     // Reading the path as a file reports the error.
@@ -27,7 +27,7 @@ export function isPipe(path: string): boolean {
 export async function readPipe(path: string, bytesMax: number): Promise<Uint8Array> {
   const inherited = INHERITED.exec(path);
   // A socket cannot be opened again.
-  if (inherited !== null && statSync(path).isSocket())
+  if (inherited !== null && (await stat(path)).isSocket())
     return await readDescriptor(Number(inherited[1] ?? 0), bytesMax, 0);
   // Without O_NONBLOCK, opening a named pipe would wait for a writer.
   await using pipe = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);

@@ -4,7 +4,8 @@ import type { Logger } from '../replica/ports.ts';
 import { toWireStatusReport } from '../replica/clients/status.ts';
 import { faultModelOf } from '../wire/protocol.ts';
 import { KeyFileError } from '../storage/key-files.ts';
-import { readSealingKeyFiles } from '../storage/sealing-files.ts';
+import { readSealingKeyFiles, sealingFoldersOf } from '../storage/sealing-files.ts';
+import { listSealingFolders } from '../storage/sealing-poller.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import type { AdminPort } from '../monitoring/port/admin-port.ts';
 import { missingSealingKeys } from './etcd/missing-sealing-keys.ts';
@@ -32,18 +33,30 @@ export async function openAdminPort(
   return admin;
 }
 
+/** No request waits for the disk. It gets the prefixes that are known, and a later one those of changed files. */
 function cachedSealingPrefixes(directory: string): () => readonly string[] {
+  const folders = sealingFoldersOf(directory);
   let known: readonly string[] = [];
-  let readMs = -Infinity;
-  return () => {
-    if (performance.now() - readMs < CACHE_MS) return known;
-    readMs = performance.now();
+  let listing: string | null = null;
+  let nextMs = 0;
+  const read = (): void => {
     try {
       known = readSealingKeyFiles(directory).map(({ prefix }) => prefix);
     } catch (error) {
       // A damaged key file is ignored here, because `doctor` reports it.
       if (!(error instanceof KeyFileError)) throw error;
     }
+  };
+  const refresh = async (): Promise<void> => {
+    nextMs = Infinity;
+    const latest = await listSealingFolders(folders);
+    if (latest !== listing) read();
+    listing = latest;
+    nextMs = performance.now() + CACHE_MS;
+  };
+  read();
+  return () => {
+    if (performance.now() >= nextMs) void refresh();
     return known;
   };
 }

@@ -9,6 +9,7 @@ import { CredentialsReader } from '../network/tls/credentials.ts';
 import { createClientTlsReloader, type ClientTlsReloader } from '../network/tls/renewal.ts';
 import type { Clock, Logger } from '../replica/ports.ts';
 import { openSealer } from '../storage/sealing-files.ts';
+import { SealingFolderPoller } from '../storage/sealing-poller.ts';
 import type { NodeComponents } from './node-components.ts';
 
 /** Reading the options also verifies all epochs. A renewed certificate overlaps the old one by 45 days. */
@@ -21,6 +22,7 @@ export class OwnClients {
   readonly #certificates = new CredentialsReader();
   #reloader: ClientTlsReloader | null = null;
   #stopReloading: (() => void) | null = null;
+  #sealingChanges: SealingFolderPoller | undefined;
   #isStopped = false;
 
   constructor(node: Pick<NodeComponents, 'data' | 'tls'>, clock: Clock, log: Logger) {
@@ -42,13 +44,18 @@ export class OwnClients {
       (current) => ownClientDeps(current, ofNode),
       this.#log,
     ));
-    if (!this.#isStopped)
+    if (!this.#isStopped) {
       this.#stopReloading ??= this.#clock.every(RELOAD_MS, () => void reloader.renew());
-    return new TangaroaClient({ ...options, sealer: openSealer(data.path) }, reloader.deps);
+      this.#sealingChanges ??= new SealingFolderPoller(data.path);
+    }
+    const sealer = openSealer(data.path, this.#sealingChanges);
+    return new TangaroaClient({ ...options, sealer }, reloader.deps);
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#stopReloading?.();
+    // A client that outlives its node then reads the files once a second, like any other.
+    this.#sealingChanges?.stop();
   }
 }

@@ -1,10 +1,10 @@
 /** The parts of snapshots (K1) as files in `snapshots/`, named by their digests, so equal parts are stored once. */
-import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Hash } from '../consensus/model/ids.ts';
 import type { SnapshotPartStore } from '../replica/snapshots/ports.ts';
 import { errorCode } from '../platform/error-code.ts';
+import { exists } from '../platform/exists.ts';
 import { nativeDigest } from '../platform/native-crypto.ts';
 import { syncDirectory } from '../platform/replace-file.ts';
 import { toDiskError, readFileIfExists } from './disk-error.ts';
@@ -51,7 +51,7 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
 
   /** Opens the files for reading only, and changes nothing. */
   static async existing(path: string): Promise<FileSnapshotPartStore> {
-    const names = existsSync(path) ? await readdir(path) : [];
+    const names = (await exists(path)) ? await readdir(path) : [];
     return new FileSnapshotPartStore(
       path,
       names.filter((name) => NAME.test(name)),
@@ -140,7 +140,7 @@ export class FileSnapshotPartStore implements SnapshotPartStore {
 
 /** A cleanup job may delete the whole directory, also while the node runs. */
 async function createIfMissing(path: string): Promise<void> {
-  if (existsSync(path)) return;
+  if (await exists(path)) return;
   await mkdir(path, { mode: 0o700 }).catch((error: unknown) => {
     // Several parts are written at once.
     if (errorCode(error) !== 'EEXIST') throw error;

@@ -50,7 +50,7 @@ const FILE_BYTES_MAX = 65_536;
 /** The most characters of the sealed prefix that go into a file name. File systems allow names of 255 bytes. */
 const NAME_CHARACTERS_MAX = 100;
 /** How long a process uses its cached keys before it checks for newer ones. */
-const RELOAD_MS = 1_000;
+export const SEALING_RELOAD_MS = 1_000;
 /**
  * The reload interval while a file is unusable. It is short, because the file may only be in the middle of being
  * copied.
@@ -82,7 +82,7 @@ function attempt<T>(read: () => T): T | null {
  * the first folder. If the parent directory has the same genesis, its keys are used too, because `init` and `dev`
  * create the nodes' data directories inside the cluster's folder.
  */
-function foldersOf(location: string): readonly [string, ...string[]] {
+export function sealingFoldersOf(location: string): readonly [string, ...string[]] {
   const isFile = attempt(() => statSync(location).isFile()) === true;
   const directory = resolve(isFile ? dirname(location) : location);
   const parent = dirname(directory);
@@ -140,7 +140,7 @@ function readFolder(folder: string): readonly (StoredSealingKeyFile | UnusableFi
 
 /** The sealing keys for a cluster's folder, its genesis document, or a node's data directory. @throws KeyFileError */
 export function readSealingKeyFiles(location: string): readonly StoredSealingKeyFile[] {
-  return foldersOf(location)
+  return sealingFoldersOf(location)
     .flatMap(readFolder)
     .map((file) => {
       if ('error' in file) throw file.error;
@@ -177,7 +177,7 @@ export async function createSealingKeyFile(
   const sealing = { prefix, keys: sealingKeysToAppend(key, known) };
   const last = sortSealingKeys(known).at(-1);
   const newest = known.find(({ keys }) => last !== undefined && keys.includes(last))?.path;
-  const folder = newest === undefined ? foldersOf(location)[0] : dirname(newest);
+  const folder = newest === undefined ? sealingFoldersOf(location)[0] : dirname(newest);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   await syncDirectory(dirname(folder));
   const home = newest === undefined ? realpathSync(folder) : dirname(realpathSync(newest));
@@ -202,29 +202,41 @@ export async function copySealingKeyFiles(location: string, directory: string): 
   }
 }
 
+interface SealingFileChanges {
+  /** Rises whenever the files may have changed. */
+  readonly version: number;
+}
+
 /** Creates a Sealer with the keys of `watchSealingKeyFiles`. @throws KeyFileError */
-export function openSealer(location: string): Sealer {
+export function openSealer(location: string, changes?: SealingFileChanges): Sealer {
   const deps = { randomBytes: secureRandomBytes, wallMs: () => Date.now() };
-  return new Sealer(watchSealingKeyFiles(location), deps);
+  return new Sealer(watchSealingKeyFiles(location, changes), deps);
 }
 
 /**
  * Returns a function for the keys that `readSealingKeyFiles` finds. It also picks up keys that are added while the
  * process runs. It never forgets a key, because deleting a key's file must not make the process write values unsealed.
+ * With `changes`, it reads the files only after a change.
  *
  * @throws KeyFileError
  */
-export function watchSealingKeyFiles(location: string): () => readonly SealingKeyFileState[] {
-  const folders = foldersOf(location);
+export function watchSealingKeyFiles(
+  location: string,
+  changes?: SealingFileChanges,
+): () => readonly SealingKeyFileState[] {
+  const folders = sealingFoldersOf(location);
+  let version = changes?.version;
   const known = new Map(readSealingKeyFiles(location).map((file) => [contentOf(file), file]));
   let states: readonly SealingKeyFileState[] = [...known.values()];
-  let nextMs = performance.now() + RELOAD_MS;
+  let nextMs = performance.now() + SEALING_RELOAD_MS;
   return () => {
-    if (performance.now() < nextMs) return states;
+    const latest = changes?.version;
+    if (latest === undefined ? performance.now() < nextMs : latest === version) return states;
+    version = latest;
     const files = folders.flatMap(readFolder);
     for (const file of files) if ('keys' in file) known.set(contentOf(file), file);
     const unusable = files.flatMap((file) => ('error' in file ? [stateOf(file, known)] : []));
-    nextMs = performance.now() + (unusable.length > 0 ? UNUSABLE_MS : RELOAD_MS);
+    nextMs = performance.now() + (unusable.length > 0 ? UNUSABLE_MS : SEALING_RELOAD_MS);
     const now = [...known.values(), ...unusable];
     if (now.map(contentOf).join() !== states.map(contentOf).join()) states = now;
     return states;

@@ -99,9 +99,9 @@ test('D1: the write counter beside the log is written again, whatever the file c
     const mark = new FileWriteCounter(file);
     expect(mark.writes).toBe(0);
     await mark.advance(7);
-    mark.close();
+    await mark.close();
     const again = new FileWriteCounter(file);
-    again.close();
+    await again.close();
     expect(again.writes).toBe(7);
   }
   rmSync(directory, { recursive: true });

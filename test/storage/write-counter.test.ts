@@ -12,47 +12,47 @@ useTempDirectory((directory) => {
   path = join(parent, 'promised');
 });
 
-function opened(): number {
+async function opened(): Promise<number> {
   const mark = new FileWriteCounter(path);
-  mark.close();
+  await mark.close();
   return mark.writes;
 }
 
 test('D1: a write counter can be read again', async () => {
-  expect(opened()).toBe(0);
+  expect(await opened()).toBe(0);
   const mark = new FileWriteCounter(path);
   for (const writes of [1, 2, 1_000, Number.MAX_SAFE_INTEGER]) {
     await mark.advance(writes);
-    expect(opened()).toBe(writes);
+    await expect.poll(opened, { interval: 1 }).toBe(writes);
   }
-  mark.close();
+  await mark.close();
 });
 
 test('D1: a damaged write counter counts as missing, and never as a sign of missing writes', async () => {
   const mark = new FileWriteCounter(path);
   await mark.advance(17);
-  mark.close();
+  await mark.close();
   const whole = await readFile(path);
   for (let at = 0; at < whole.length; at++) {
     const flipped = Uint8Array.from(whole);
     flipped[at]! ^= 1;
     await writeFile(path, flipped);
-    expect(opened()).toBe(0);
+    expect(await opened()).toBe(0);
     await writeFile(path, whole.subarray(0, at));
-    expect(opened()).toBe(0);
+    expect(await opened()).toBe(0);
   }
 });
 
 test('D1: a write that ends after the counter was closed does not overwrite another file', async () => {
   const mark = new FileWriteCounter(path);
-  mark.close();
+  await mark.close();
   const other = join(parent, 'CURRENT');
   // The system reuses the file descriptor for the next file.
   const file = openSync(other, 'w+');
   await mark.advance(3);
   closeSync(file);
   expect(await readFile(other, 'utf8')).toBe('');
-  expect(opened()).toBe(0);
+  expect(await opened()).toBe(0);
 });
 
 test('D1: a promise is written to the log, then made durable and counted, and only then sent', async () => {
@@ -72,4 +72,12 @@ test('D1: a drive that fails to write a promise fails the write', async () => {
   const mark = { writes: 0, advance: () => Promise.reject(new Error('EIO')) };
   const { store } = await openWhole(memory(), { ...LOG_OPTIONS, mark });
   await expect(store.write([termRecord(1)])).rejects.toThrow('EIO');
+});
+
+test('D1: a counter closes after its pending write', async () => {
+  const mark = new FileWriteCounter(path);
+  await mark.advance(5);
+  expect(mark.pendingWrite).toBe(5);
+  await mark.close();
+  expect([mark.pendingWrite, await opened()]).toEqual([null, 5]);
 });

@@ -11,10 +11,10 @@
  *     <node>/tls/client.pem          the same for the client with which it writes for programs (W1)
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode } from '../../platform/error-code.ts';
+import { exists } from '../../platform/exists.ts';
 import { replaceFile } from '../../platform/replace-file.ts';
 import { toDiskFullErrorOrElse } from '../../storage/disk-error.ts';
 import { clientKeyFile, CLIENTS_DIRECTORY } from '../../storage/key-files.ts';
@@ -77,7 +77,7 @@ export async function readRootCa(directory: string): Promise<CertificateAndKey |
   const { certificate: all } = await readCertificateAndKey(join(directory, ROOT_CERTIFICATE_FILE));
   if (all === '') return null;
   const path = join(directory, ROOT_KEY_FILE);
-  if (!existsSync(path))
+  if (!(await exists(path)))
     throw new TlsError(
       'certificate-missing',
       path,
@@ -118,7 +118,7 @@ export async function renewNodeCertificates(
   const files = nodeTlsFiles(directory);
   const issuer = await readCertificateAndKey(files.issuer);
   if (issuer.certificate === '') return;
-  const hasClient = existsSync(clientKeyFile(directory, name));
+  const hasClient = await exists(clientKeyFile(directory, name));
   for (const kind of hasClient ? (['node', 'client'] as const) : (['node'] as const)) {
     const current = await readCertificateAndKey(files[kind]);
     if (current.certificate.endsWith(issuer.certificate) && !isRenewalDue(current, issuer, periods))

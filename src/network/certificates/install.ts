@@ -4,10 +4,10 @@
  * root in transit, so the issuing root signs each of the other roots.
  */
 import { createPrivateKey, sign, verify, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { quoteValue } from '../../base/text.ts';
+import { exists } from '../../platform/exists.ts';
 import { readFileIfExists } from '../../storage/disk-error.ts';
 import { TlsError } from '../tls/credentials.ts';
 import { isCertificateIssuer, isNodeIntermediateCa } from '../tls/owner.ts';
@@ -69,9 +69,10 @@ export async function findClientTlsFiles(
   const { key } = await readCertificateAndKey(own);
   // Skip the installation in an administrator's folder, which holds answers for other computers. Such a folder may have
   // a copy of the client's signing key, but never the TLS key of the request.
-  if (key !== '' || !existsSync(ca)) await installPendingCertificate(directory, name, { ca, own });
+  if (key !== '' || !(await exists(ca)))
+    await installPendingCertificate(directory, name, { ca, own });
   const { certificate } = await readCertificateAndKey(own);
-  return { ca: existsSync(ca) ? ca : null, own: certificate === '' ? null : own };
+  return { ca: (await exists(ca)) ? ca : null, own: certificate === '' ? null : own };
 }
 
 /**

@@ -1,5 +1,4 @@
 /** Finds a node's TLS settings: from its options, or from the certificates in its data directory. */
-import { existsSync } from 'node:fs';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import type { EpochHistory } from '../../crypto/epochs.ts';
 import { csrResponsePath, installPendingCertificate } from '../certificates/install.ts';
@@ -8,6 +7,7 @@ import {
   renewNodeCertificates,
   type ValidityPeriods,
 } from '../certificates/files.ts';
+import { exists } from '../../platform/exists.ts';
 import type { TlsFiles } from './credentials.ts';
 import { asksForCertificates, type NodeTlsSettings } from './demultiplexer.ts';
 import { ReloadingCredentials, type ReloadingCredentialsDeps } from './reloading-credentials.ts';
@@ -67,7 +67,7 @@ export async function openNodeTls(
     await installPendingCertificate(path, self, { ca: own.ca, own: own.issuer });
   await renew();
   // The node has no certificates only if both files are missing. If just one is missing, `open` reports the error.
-  if (files === undefined && !existsSync(own.node) && !existsSync(own.ca)) {
+  if (files === undefined && !(await exists(own.node)) && !(await exists(own.ca))) {
     if (wantsCertificates)
       log(
         'warn',
@@ -92,7 +92,7 @@ export async function openNodeTlsIfIssued(
   ...args: Parameters<typeof openNodeTls>
 ): ReturnType<typeof openNodeTls> {
   const [{ path, self }, , { log }] = args;
-  if (!existsSync(csrResponsePath(path, self))) return null;
+  if (!(await exists(csrResponsePath(path, self)))) return null;
   const tls = await openNodeTls(...args);
   log('info', 'certificate-loaded', 'links use TLS from now on');
   return tls;

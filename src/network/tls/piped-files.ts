@@ -1,7 +1,7 @@
 /** Keeps the content of certificates and keys that came through pipes, because nodes and gateways reload these files. */
-import { statSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { nullIfMissing } from '../../platform/exists.ts';
 import { EMPTY_PIPE_REASON, isPipe, readPipe } from '../../platform/pipe.ts';
 
 /** By absolute path. */
@@ -13,9 +13,8 @@ const contents = new Map<string, Uint8Array>();
 export async function readFileOrPipe(given: string, bytesMax: number): Promise<Uint8Array> {
   const path = resolve(given);
   const kept = contents.get(path);
-  if (kept !== undefined && statSync(path, { throwIfNoEntry: false })?.isFile() !== true)
-    return kept;
-  if (!isPipe(path)) return await readFile(path);
+  if (kept !== undefined && (await stat(path).catch(nullIfMissing))?.isFile() !== true) return kept;
+  if (!(await isPipe(path))) return await readFile(path);
   const content = await readPipe(path, bytesMax);
   if (content.length === 0) throw new Error(`it ${EMPTY_PIPE_REASON}`);
   contents.set(path, content);

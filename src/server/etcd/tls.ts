@@ -155,7 +155,8 @@ export async function openEtcdTls(
     // This thread neither renews certificates nor warns before they expire, because the node's main thread does both.
     { log: () => undefined, clock: systemClock, renew: () => Promise.resolve() },
   );
-  const timer = setInterval(() => void credentials.check(), CHECK_MS);
+  // The next check waits for this one, which may hang with the disk.
+  const timer = setTimeout(() => void credentials.check().then(() => timer.refresh()), CHECK_MS);
   timer.unref();
   const warnOfMissingUri = ({ uriPrefix }: TlsCredentials): void => {
     if (uriPrefix !== null || encrypted) return;
