@@ -18,7 +18,7 @@ async function open() {
   const put = (key: string, ttlMs: number) =>
     result(client.put(key, 'x', { ttlMs, timeoutMs: 90_000 }));
   const has = async (key: string) => (await result(client.get(key))).value !== null;
-  return { cluster, put, has, nodes: cluster.world.nodes };
+  return { cluster, client, put, has, nodes: cluster.world.nodes };
 }
 
 test('N2: values expire under a leader whose clock is an hour behind', async () => {
@@ -88,4 +88,23 @@ test("N2: the wrong clock of a stopped voter does not help f+1 others to move th
   await cluster.run(2_000);
   await put('later', HOUR_MS);
   expect(await has('day')).toBe(true);
+});
+
+test("C18: a feed backs off while the leader's clock has not reached an expiry", async () => {
+  const { cluster, client, put, nodes } = await open();
+  const leader = nodes.find(({ id }) => id === cluster.leader)!;
+  leader.clock.skewMs = -5_000;
+  await cluster.run(6_000);
+  const seen: string[] = [];
+  const feed = client.changes({ prefix: 's' });
+  void (async () => {
+    for await (const { changes } of feed) seen.push(...changes.map(({ type }) => type));
+  })();
+  await cluster.run(1_000);
+  const before = await put('session', 8_000);
+  await cluster.run(12_000, () => seen.length === 2);
+  expect(seen).toEqual(['put', 'expire']);
+  const after = await put('other', 1_000);
+  expect(Number(after.index - before.index) - 1).toBeLessThanOrEqual(4);
+  await feed.return?.();
 });

@@ -1,4 +1,5 @@
 /** C18: reads the recent changes of the voters. */
+import { backoffMs, type Backoff } from '../../base/backoff.ts';
 import { maxOf, pushAll } from '../../base/collections.ts';
 import type { KeyInterval } from '../../base/role.ts';
 import { encodeCommand } from '../../key-value/command.ts';
@@ -46,8 +47,14 @@ export interface ChangesRead {
 /** Slow voters may have what f+1 others lack, so the client reports a loss only after this many polls without data. */
 const LOST_POLLS_MAX = 2;
 
+/** The pause after an entry that has not deleted the due records, because the leader's clock is behind. */
+const EXPIRY_BACKOFF: Backoff = { minMs: 250, maxMs: 4_000 };
+
 export class ChangesPoller {
   readonly #engine: ClientEngine;
+  /** How many such entries this client has ordered in a row, and when it may order the next. */
+  #futileEntries = 0;
+  #nextEntryMs = -Infinity;
 
   constructor(engine: ClientEngine) {
     this.#engine = engine;
@@ -63,6 +70,7 @@ export class ChangesPoller {
     const query = { start: range.start, end: range.end, after, replacedOf, bytesMax };
     const changes: StoredChange[] = [];
     let since: number | null = null;
+    let futileBefore: number | null = null;
     for (;;) {
       const skip = changes.length;
       const answer = await this.#ask({ type: 'changes', ...query, skip }, since, options());
@@ -70,7 +78,13 @@ export class ChangesPoller {
       if (more !== null && read.bytesMax !== undefined)
         return this.#batch(answer, [], index, false);
       // X3: only an entry deletes what has expired.
-      if (answer.isDue && since === null && bytesMax > 0 && answer.changes.length === 0) {
+      const needsEntry = answer.isDue && bytesMax > 0 && answer.changes.length === 0;
+      if (futileBefore !== null) this.#backOff(needsEntry ? futileBefore + 1 : 0);
+      futileBefore = null;
+      const overdueMs = this.#engine.clock.monotonicMs() - this.#nextEntryMs;
+      if (needsEntry && since === null && overdueMs >= 0) {
+        // After a long pause, other records are due.
+        futileBefore = overdueMs > EXPIRY_BACKOFF.maxMs ? 0 : this.#futileEntries;
         since = await appendDummyEntry(this.#engine, range.start, options());
         continue;
       }
@@ -83,6 +97,13 @@ export class ChangesPoller {
       // The next cut must not fall before the entry that has begun.
       since = more;
     }
+  }
+
+  /** Each pause is four times the last, so a few entries outlast the allowed drift. */
+  #backOff(futileEntries: number): void {
+    const pauseMs = futileEntries === 0 ? 0 : backoffMs(EXPIRY_BACKOFF, 2 * (futileEntries - 1));
+    this.#futileEntries = futileEntries;
+    this.#nextEntryMs = this.#engine.clock.monotonicMs() + pauseMs;
   }
 
   #batch(
