@@ -36,6 +36,6 @@ async function call(name) {
 
 process.on('message', (/** @type {[number, string]} */ [id, name]) => {
   void call(name)
-    .catch((error) => error.code ?? String(error))
+    .catch((/** @type {NodeJS.ErrnoException} */ error) => error.code ?? String(error))
     .then((result) => process.send?.([id, result]));
 });

@@ -20,10 +20,13 @@ test('N1: the log counts as ahead if f+1 nodes say so, by more than the allowed 
 
 /** The leader is node1. `aheadMs` has the clock of each node that answers. */
 function viewWith(aheadMs: readonly number[], logAheadMs: number, committed = 811) {
-  const reports = aheadMs.map((ms, at) => [
-    NODES[at],
-    { committed, timeMs: clockMs + logAheadMs, rest: { clockMs: clockMs + ms } },
-  ]);
+  const reports = aheadMs.map(
+    (ms, at) =>
+      [
+        NODES[at]!,
+        { committed, timeMs: clockMs + logAheadMs, rest: { clockMs: clockMs + ms } },
+      ] as const,
+  );
   return viewOf(Object.fromEntries(reports));
 }
 
