@@ -154,6 +154,10 @@ export function mayWrite(role: string): boolean {
   return parseRole(role).write.length > 0;
 }
 
+export function mayWriteAllKeys(role: string): boolean {
+  return role === 'admin' || permittedPrefixes(role, 'write').includes('');
+}
+
 /** The rights of one role that another lacks. An empty prefix stands for all keys. */
 export interface MissingRights extends Readonly<Record<AccessMode, readonly string[]>> {
   readonly privileges: readonly AdminPrivilege[];

@@ -3,7 +3,7 @@ import { DEFAULT_INVOCATION, type Invocation } from '../base/hint.ts';
 import { wildcardWarning } from '../base/prefix.ts';
 import { permittedPrefixes } from '../base/role.ts';
 import { formatAge, groupDigits, pluralize } from '../base/text.ts';
-import type { ClientRecord } from '../consensus/model/configuration.ts';
+import { ownClientOf, type ClientRecord } from '../consensus/model/configuration.ts';
 import type { RefusalSummary } from '../wire/report.ts';
 import type { ClusterDiagnosis } from './diagnosis.ts';
 import { highestConfirmedValue, type ClusterView } from './cluster-view.ts';
@@ -62,7 +62,7 @@ function diagnoseDeniedEtcdWrites({
   );
   if (denials.length === 0) return null;
   const texts = denials.map(({ node, count, agoMs }) => {
-    const role = configuration.clients.find(({ name }) => name === node)?.role;
+    const role = ownClientOf(configuration, node)?.role;
     const own = role === undefined ? '' : `, and its client has the role ${role}`;
     return `${node} denied ${pluralize(count, 'etcd write')}, the last ${formatAge(agoMs)} ago${own}`;
   });

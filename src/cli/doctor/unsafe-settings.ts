@@ -1,12 +1,12 @@
 /** Names the unsafe settings that a cluster keeps from an earlier release or from a flag, because an upgrade changes none. */
 import type { Hint } from '../../base/hint.ts';
+import { mayWriteAllKeys } from '../../base/role.ts';
 import { formatList } from '../../base/text.ts';
-import type { Configuration } from '../../consensus/model/configuration.ts';
+import { ownClientsOf, type Configuration } from '../../consensus/model/configuration.ts';
 import { DEFAULT_CLIENT_NAME } from '../../storage/key-files.ts';
 import { hasRemoteNode } from '../../wire/address.ts';
 import type { GenesisDocument } from '../../wire/genesis.ts';
 import { hasVotedMaintenance } from '../../wire/service.ts';
-import { clientsOfNodes, mayWriteAllKeys } from '../output/remote-defaults.ts';
 import { describePrefix, readSealingStatus, sealingChangeCommand } from '../output/sealing.ts';
 import { okFinding, warningFinding, type DoctorFinding } from './finding.ts';
 
@@ -50,7 +50,7 @@ function checkLinks({
 /** W1: one finding for each node that may write all keys, and one for a format that needs such rights. */
 function checkNodeRoles({ document, configuration }: ExaminedSettings): readonly DoctorFinding[] {
   if (document.service !== 'etcd' || !hasRemoteNode(configuration.members)) return [];
-  const writers = clientsOfNodes(configuration)
+  const writers = ownClientsOf(configuration)
     .filter(({ role }) => mayWriteAllKeys(role))
     .map(({ name, role }) =>
       warningFinding(
@@ -72,7 +72,7 @@ function checkNodeRoles({ document, configuration }: ExaminedSettings): readonly
 
 /** P1: `writer` used to be the default. It may also be intended, so this is no warning. */
 function checkClientRoles({ document, configuration }: ExaminedSettings): readonly DoctorFinding[] {
-  const ofNodes = document.service === 'etcd' ? clientsOfNodes(configuration) : [];
+  const ofNodes = document.service === 'etcd' ? ownClientsOf(configuration) : [];
   const names = configuration.clients
     .filter((client) => client.role === 'writer' && !ofNodes.includes(client))
     .flatMap(({ name }) => (name === DEFAULT_CLIENT_NAME ? [] : name));

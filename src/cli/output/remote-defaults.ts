@@ -1,27 +1,18 @@
 /** L1, W1: says what a cluster with nodes on other machines refuses by default, and how to allow it. */
 import type { Invocation } from '../../base/hint.ts';
-import { mayWrite, permittedPrefixes, withWriter } from '../../base/role.ts';
+import { mayWrite, mayWriteAllKeys, withWriter } from '../../base/role.ts';
 import { formatList, shellQuote } from '../../base/text.ts';
 import { leavesLoopback } from '../../client/admin/remote-defaults.ts';
-import type { ClientRecord, Configuration } from '../../consensus/model/configuration.ts';
+import { ownClientsOf, type Configuration } from '../../consensus/model/configuration.ts';
 import { hasRemoteNode } from '../../wire/address.ts';
 import type { GenesisDocument } from '../../wire/genesis.ts';
 
 export const ENCRYPTED_BY_DEFAULT_NOTE =
   'links are encrypted, because a node has an address other than loopback. Browsers then need nodes with certificates, and HTTP proxies cannot pass the links (docs/tls.md). --unencrypted leaves them plain';
 
-export function mayWriteAllKeys(role: string): boolean {
-  return role === 'admin' || permittedPrefixes(role, 'write').includes('');
-}
-
-/** The clients with which the nodes of an etcd cluster write. */
-export function clientsOfNodes({ clients, members }: Configuration): readonly ClientRecord[] {
-  return clients.filter(({ name }) => members.some(({ id }) => id === name));
-}
-
 /** For an etcd cluster: names the nodes whose programs cannot write. */
 export function readingNodeNotes(configuration: Configuration, run: Invocation): readonly string[] {
-  const readers = clientsOfNodes(configuration).filter(({ role }) => !mayWrite(role));
+  const readers = ownClientsOf(configuration).filter(({ role }) => !mayWrite(role));
   const [first] = readers;
   if (first === undefined) return [];
   const names = readers.map(({ name }) => name);
@@ -32,7 +23,7 @@ export function readingNodeNotes(configuration: Configuration, run: Invocation):
 
 /** For an etcd cluster: names the nodes on separate machines that could destroy all data. */
 export function writingNodeNotes(configuration: Configuration, run: Invocation): readonly string[] {
-  const names = clientsOfNodes(configuration).flatMap(({ name, role }) =>
+  const names = ownClientsOf(configuration).flatMap(({ name, role }) =>
     mayWriteAllKeys(role) ? name : [],
   );
   if (names.length === 0 || !hasRemoteNode(configuration.members)) return [];

@@ -1,4 +1,5 @@
 /** Quorum arithmetic (section 1). It depends on nothing but ids and numbers. */
+import { ownClientsOf, type ClientRecord, type Configuration } from './configuration.ts';
 import type { NodeId } from './ids.ts';
 
 /** How many of `voters` nodes may be faulty. */
@@ -75,4 +76,13 @@ export function highestValueOfBlockingSet(
   faults: FaultModel = faultsTolerated,
 ): number {
   return kthHighest(voters, blockingSetSize(voters.length, faults), valueOf);
+}
+
+/** W27: whether f+1 voters are among the nodes with these own clients. */
+export function hasEnoughVotes(
+  configuration: Configuration,
+  clients: readonly ClientRecord[],
+): boolean {
+  const { voters, members } = configuration;
+  return ownClientsOf({ clients, members }, voters).length >= blockingSetSize(voters.length);
 }

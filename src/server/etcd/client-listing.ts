@@ -3,7 +3,7 @@ import { equalBytes } from '../../base/bytes.ts';
 import { formatHint, withHint, type Hint } from '../../base/hint.ts';
 import { shellQuote } from '../../base/text.ts';
 import { TangaroaError } from '../../client/errors.ts';
-import type { Configuration } from '../../consensus/model/configuration.ts';
+import { ownClientOf, type Configuration } from '../../consensus/model/configuration.ts';
 import { clientKeyFile } from '../../storage/key-files.ts';
 
 /** With `no-client`, the node keeps its etcd port closed. With `other-key`, it refuses to start with that port. */
@@ -15,7 +15,7 @@ export function clientListingOf(
   node: string,
   publicKey: Uint8Array | null,
 ): ClientListing {
-  if (!clients.some(({ name }) => name === node)) return 'no-client';
+  if (ownClientOf({ clients }, node) === null) return 'no-client';
   if (publicKey === null) return 'listed';
   return clients.some((each) => equalBytes(each.publicKey, publicKey)) ? 'listed' : 'other-key';
 }
