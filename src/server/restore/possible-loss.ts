@@ -1,7 +1,6 @@
 /** B4: a restore from logs must not drop an acknowledged write, unless the operator accepts that. */
 import { BackupError } from '../../backup/backup-error.ts';
 import { describeOmittedEntries } from '../../backup/lost-writes.ts';
-import { laterProofs } from './restore-plan.ts';
 import type { RestoreSource } from './restore-source.ts';
 
 export function possibleLossError({ paths }: RestoreSource, reason: string): BackupError {
@@ -11,9 +10,9 @@ export function possibleLossError({ paths }: RestoreSource, reason: string): Bac
 }
 
 /** A backup is never refused, because it is meant to show an earlier moment. @throws BackupError */
-export async function refusePossibleLoss(source: RestoreSource, old: string): Promise<void> {
+export function refusePossibleLoss(source: RestoreSource): void {
   if (source.recovery === null) return;
-  const lacking = await describeLackingLogs(source, old);
+  const lacking = describeLackingLogs(source);
   if (lacking !== null)
     throw possibleLossError(
       source,
@@ -29,16 +28,13 @@ export async function refusePossibleLoss(source: RestoreSource, old: string): Pr
 }
 
 /** Says why the given logs may not hold all acknowledged writes; null if they do. */
-export async function describeLackingLogs(
-  source: RestoreSource,
-  old: string,
-): Promise<string | null> {
-  return source.recovery?.possibleLoss ?? (await describeOutdatedLogs(source, old));
+export function describeLackingLogs(source: RestoreSource): string | null {
+  return source.recovery?.possibleLoss ?? describeOutdatedLogs(source);
 }
 
 /** An old copy of a log is complete by its own write counter. Only the proof of a later epoch shows its age. */
-async function describeOutdatedLogs(source: RestoreSource, old: string): Promise<string | null> {
-  const later = await laterProofs(source, old);
+function describeOutdatedLogs(source: RestoreSource): string | null {
+  const later = source.laterProofs;
   const index = later.at(-1)?.entry.header.index ?? 0;
   // G2: `term` entries may follow the end of the logs' epoch, so their index alone does not show a second later epoch.
   if (index <= source.index && later.length < 2) return null;
