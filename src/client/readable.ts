@@ -27,6 +27,15 @@ export function valueAsJsonField(value: Value): Json {
     : bytesAsJsonField('value', value);
 }
 
+/** The fields of a key and its value, and then `more`. On Node 20, a literal with spreads would take ten times as long. */
+export function itemAsJson<More extends object>(
+  key: Uint8Array,
+  value: Value,
+  more: More,
+): Json & More {
+  return Object.assign(bytesAsJsonField('key', key), valueAsJsonField(value), more);
+}
+
 // The next three functions ignore surplus arguments, so that a program can pass them to `map`.
 
 /** Formats a revision: `17.2` is the third write of log entry 17. A key that does not exist has the revision `0.0`. */

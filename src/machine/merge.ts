@@ -23,7 +23,7 @@ export function* mergeRowsWithWrites(
       const order = compareBytes(next.key, key);
       if (order > 0) break;
       own.pop();
-      if (order === 0) row = { ...next, hiddenBytes: value.length };
+      if (order === 0) row = { hiddenBytes: value.length, ...next };
       else yield next;
     }
     yield row;

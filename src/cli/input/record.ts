@@ -2,7 +2,7 @@
 import { limits } from '../../base/limits.ts';
 import { failure, type Result } from '../../base/result.ts';
 import type { Expiry, Item } from '../../client/api.ts';
-import { bytesAsJsonField, valueAsJsonField } from '../../client/readable.ts';
+import { itemAsJson } from '../../client/readable.ts';
 import { conversionAdvice } from './conversions.ts';
 import { parseJsonObject } from './fields.ts';
 
@@ -37,5 +37,5 @@ export function parseRecordLine(line: string): Result<KeyValueRecord> {
 }
 
 export function formatRecordLine({ key, value, expiresAtMs }: KeyValueRecord): string {
-  return `${JSON.stringify({ ...bytesAsJsonField('key', key), ...valueAsJsonField(value), expiresAtMs })}\n`;
+  return `${JSON.stringify(itemAsJson(key, value, { expiresAtMs }))}\n`;
 }

@@ -1,7 +1,7 @@
 /** Formats keys, values and results as text and as JSON. */
 import { fromUtf8, toHex } from '../../base/bytes.ts';
 import type { Item, Provenance, Value } from '../../client/api.ts';
-import { bytesAsJsonField, valueAsJsonField, formatRevision } from '../../client/readable.ts';
+import { formatRevision, itemAsJson } from '../../client/readable.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 export type ByteEncoding = 'text' | 'hex' | 'base64';
@@ -21,8 +21,7 @@ export function displayBytes(bytes: Uint8Array, notation: ByteEncoding): string 
 }
 
 export function keyValueJson({ key, value, revision, expiresAtMs }: Item): JsonObject {
-  const fields = { expiresAtMs, revision: formatRevision(revision) };
-  return { ...bytesAsJsonField('key', key), ...valueAsJsonField(value), ...fields };
+  return itemAsJson(key, value, { expiresAtMs, revision: formatRevision(revision) });
 }
 
 export function displayValue(value: Value, notation: ByteEncoding): string {

@@ -24,7 +24,7 @@ export function toWatchEvent(write: KeyWrite, previous: KeyWrite | undefined): W
     EVENT_BYTES,
   );
   const events: OutboundProto<'WatchResponse'>['events'] = [
-    { ...type, kv: toKeyValue(write), ...before },
+    { kv: toKeyValue(write), ...type, ...before },
   ];
   return { part: new SharedMessagePart({ events }), bytes };
 }
