@@ -21,6 +21,8 @@ export interface FeatureRow {
   readonly etcdJob: Job<EtcdStore>;
   /** A job that mostly waits, or starts many processes, runs once at each size. */
   readonly isSlow: boolean;
+  /** Whether it runs before the cluster is warmed up. */
+  readonly isCold: boolean;
 }
 
 /** The rows with keys below this prefix need a sealing key. */
@@ -34,10 +36,20 @@ function rowsOf<S extends EtcdStore | LibraryStore>(via: FeatureInterface) {
     size: number,
     unit: string,
     job: Job<S>,
-    more: Partial<Pick<FeatureRow, 'etcdJob' | 'isSlow'>> = {},
+    more: Partial<Pick<FeatureRow, 'etcdJob' | 'isSlow' | 'isCold'>> = {},
   ): FeatureRow => {
     const etcdJob = job as Job<never> as Job<EtcdStore>;
-    return { id: `${via}/${name}`, via, size, unit, job, etcdJob, isSlow: false, ...more };
+    return {
+      id: `${via}/${name}`,
+      via,
+      size,
+      unit,
+      job,
+      etcdJob,
+      isSlow: false,
+      isCold: false,
+      ...more,
+    };
   };
 }
 
@@ -48,6 +60,7 @@ const gateway = rowsOf<EtcdStore>('gateway');
 
 /** In the order of their runs. Jobs that leave large values or many leases behind come late. */
 export const FEATURE_ROWS: readonly FeatureRow[] = [
+  library('put-cold', 100, 'calls', jobs.puts, { ...SLOW, isCold: true }),
   command('backup', 50_000, 'keys', commands.backup, { etcdJob: commands.etcdctlBackup }),
   command('get', 10, 'calls', commands.getCalls, SLOW),
   command('put', 10, 'calls', commands.putCalls, SLOW),

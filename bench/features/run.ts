@@ -28,6 +28,8 @@ export interface FeatureRun {
 export const SIZE_FACTOR = 10;
 const RUN_TIMEOUT_MS = 120_000;
 const DIALS_IN_FLIGHT = 8;
+/** V8 compiles a node's code during its first puts, once in its life. That takes up to half of their CPU time. */
+export const WARM_UP_PUTS = 2_000;
 
 /** Gives each run of a job its own keys, file and clients. */
 export class JobRunner {
@@ -127,31 +129,34 @@ export async function measureFeatures(
   const directory = mkdtempSync(join(context.directory, 'features-'));
   const target = await start(directory, subject.nodes, { ...context, clientKeys: 1 });
   const runner = new JobRunner(target, directory);
-  const meters = new Map<string, CpuMeter>();
-  try {
-    for (const { via } of rows) {
-      await runner.storeOf(via);
+  const measure = async (part: readonly FeatureRow[], warmUpPuts: number): Promise<void> => {
+    const meters = new Map<string, CpuMeter>();
+    for (const { via } of part) {
+      const store = await runner.storeOf(via);
       const pids = target.pids(via);
-      if (!meters.has(pids.join())) meters.set(pids.join(), await CpuMeter.open(pids));
+      if (meters.has(pids.join())) continue;
+      for (let left = warmUpPuts; left > 0 && !context.stop.aborted; left--)
+        await store.put('warm-up', '');
+      meters.set(pids.join(), await CpuMeter.open(pids));
     }
-    for (const row of rows) {
+    for (const row of part) {
       if (context.isLate()) break;
       const { id, unit, size, via } = row;
       const where = `${subject.label}, ${id}`;
       context.log(where);
       try {
         const meter = meters.get(target.pids(via).join()) as CpuMeter;
-        timings.push({
-          id,
-          unit,
-          size,
-          subject,
-          samples: await sampleRow(row, run, runner, meter),
-        });
+        const samples = await sampleRow(row, run, runner, meter);
+        timings.push({ id, unit, size, subject, samples });
       } catch (error) {
         if (!context.stop.aborted) failures.push({ where, round: 1, message: messageOf(error) });
       }
     }
+  };
+  const [cold, warm] = [rows.filter(({ isCold }) => isCold), rows.filter(({ isCold }) => !isCold)];
+  try {
+    await measure(cold, 0);
+    await measure(warm, WARM_UP_PUTS);
   } finally {
     await runner.close();
     await target.cluster.stop();

@@ -1,11 +1,14 @@
 /** The report `features`: its checks notice wrong results, and its table ranks and marks what it should. */
+import { tmpdir } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { parseBenchArguments } from '../../bench/arguments.ts';
 import * as commands from '../../bench/features/command-jobs.ts';
 import * as etcd from '../../bench/features/etcd-jobs.ts';
 import { entriesOf, type Entry, type Job } from '../../bench/features/job.ts';
+import { CpuMeter } from '../../bench/features/meter.ts';
 import { selectFeatureRows } from '../../bench/features/rows.ts';
 import * as jobs from '../../bench/features/store-jobs.ts';
+import { measureFeatures, WARM_UP_PUTS } from '../../bench/features/run.ts';
 import { publishedFiles, whyUnpublishable } from '../../bench/publish/pages.ts';
 import { featuresReport, featureTable } from '../../bench/reports/features.ts';
 import { reportView } from '../../bench/reports/view.ts';
@@ -144,4 +147,35 @@ test('only the figures of an idle machine are published', async () => {
   );
   const busy = featureTimingOf('tangaroa:4', 'fast', [10, 100], 0.5);
   expect(whyUnpublishable(resultWith([busy]))).toContain('other programs used the CPU');
+});
+
+test('only the cold row runs before the warm-up, which each cluster gets once', async () => {
+  let puts = 0;
+  const store = { put: async () => void puts++, close: async () => undefined };
+  const cluster = { failure: new Promise(() => undefined), stop: async () => undefined };
+  const sample = { cpuMs: 0, othersCores: 0, stealCores: 0 };
+  const meter = vi
+    .spyOn(CpuMeter, 'open')
+    .mockResolvedValue({ measure: async () => sample } as never);
+  const putsBefore = new Map<string, number>();
+  const run = {
+    subject: {},
+    start: async () => ({ open: async () => store, pids: () => [], cluster }),
+    rows: selectFeatureRows(['library/put-cold', 'command/put', 'library/put']),
+    jobOf:
+      ({ id }: { id: string }) =>
+      async () => {
+        putsBefore.set(id, puts);
+        return { run: async () => undefined, check: async () => undefined };
+      },
+    rounds: 1,
+  };
+  const context = { directory: tmpdir(), isLate: () => false, log: () => undefined, stop: {} };
+  await measureFeatures(run as never, context as never);
+  meter.mockRestore();
+  expect(Object.fromEntries(putsBefore)).toEqual({
+    'library/put-cold': 0,
+    'command/put': WARM_UP_PUTS,
+    'library/put': WARM_UP_PUTS,
+  });
 });
