@@ -119,13 +119,13 @@ test('Q4: seal values asks to be repeated until the cluster refuses plain values
   expect((await keyless('scan --prefix acme/a/1')).out).toMatch(/\tsealed1:/u);
 });
 
-test('seal new does not wait for a cluster that is down', async () => {
+test('seal new waits for a cluster that is down, except with --lost', async () => {
   const { cluster, own } = await started();
   await using _ = cluster;
   await cluster.end('SIGKILL');
-  const refused = await own('seal new acme/ --timeout 1h');
+  const refused = await own('seal new acme/ --timeout 2s');
   expect(refused.code).toBe(EXIT_CODES.unavailable);
-  expect(refused.err).toContain('no sealing key was made');
+  expect(refused.err).toMatch(/no sealing key was made.*within 2000 ms/u);
   expect((await own('seal new acme/ --timeout 1h --lost')).err).toContain(
     'did not answer; this prefix may already',
   );

@@ -44,7 +44,7 @@ import {
 
 const OWN_MACHINE_CODE = 'incompatible';
 
-/** How long `seal new` still waits after every node has failed to connect. */
+/** How long `seal new --lost` still waits after every node has failed to connect. */
 const UNREACHED_TIMEOUT_MS = 1_000;
 
 interface ClusterSealing extends PrefixSurvey {
@@ -70,7 +70,8 @@ async function querySealing(
   files: readonly StoredSealingKeyFile[],
 ): Promise<ClusterSealing> {
   const { client, call, flags } = session;
-  const timeoutMs = (await reachesNode(session)) ? call.timeoutMs : UNREACHED_TIMEOUT_MS;
+  const isOffline = flags.lost === true && !(await reachesNode(session));
+  const timeoutMs = isOffline ? UNREACHED_TIMEOUT_MS : call.timeoutMs;
   const { sealed } = await client.configuration({ ...call, timeoutMs });
   if (await runsOwnMachine(session, 'linearizable'))
     throw new CliError('refused', OWN_MACHINE_IS_UNSEALED, { code: OWN_MACHINE_CODE });
