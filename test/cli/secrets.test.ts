@@ -93,7 +93,7 @@ function leavesOf(command: Command, words: string[] = []): (readonly [string[], 
 }
 
 describe('the command line', () => {
-  const DATA = /[<[](?:key|value|prefix|cursor|command)[>\]]/u;
+  const DATA = /[<[](?:key|value|text|prefix|cursor|command)[>\]]/u;
   const PATH = /[<[](?:file|dir|path|request|source)\b/u;
 
   test('refuses a key in each flag, variable and argument that is not for data', async () => {

@@ -4,13 +4,15 @@
  *
  * @module-tag long
  */
-import { readFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
 import path from 'node:path';
+import process from 'node:process';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findFreePorts } from '../../src/network/free-ports.ts';
-import { REPO_ROOT } from '../../scripts/lib/repository.ts';
+import { CLI_MAIN_PATH, REPO_ROOT } from '../../scripts/lib/repository.ts';
 import { Folder } from '../examples/folder.ts';
-import { BLOCKS } from './blocks.ts';
+import { BLOCKS, recipeOf } from './blocks.ts';
 
 const NAME = /^\/\/ (\S+\.js)\n/u;
 const programs = BLOCKS.filter(({ place }) => place.startsWith('docs/embedding.md')).flatMap(
@@ -45,14 +47,24 @@ test('nodes and client run', async () => {
   await folder.tangaroa('init', 'cluster', '--port', `${port}`);
   const ids = ['node1', 'node2', 'node3', 'node4'];
   await Promise.all(ids.map((id) => folder.start(/listens on/u, ['node.js', `cluster/${id}`])));
-  expect(await folder.run('book.js')).toBe('');
-  await expect(folder.run('book.js')).rejects.toThrow('taken: Ada');
+  const recipe = recipeOf('docs/embedding.md', 'tangaroa propose');
+  const follow = (cluster: string) =>
+    promisify(execFile)(
+      'bash',
+      [
+        '-ec',
+        `npx() { "$NODE" "$MAIN" "\${@:2}"; }\n${recipe.replaceAll('--cluster cluster', `--cluster ${cluster}`)}`,
+      ],
+      {
+        cwd: folder.path,
+        env: { NODE: process.execPath, MAIN: CLI_MAIN_PATH, TANGAROA_TIMEOUT: '1m' },
+      },
+    );
+  const taken = { code: 5, stderr: expect.stringContaining('taken: Ada') as string };
+  expect((await follow('cluster')).stdout).toBe('{"12A":"Ada"}');
+  await expect(follow('cluster')).rejects.toMatchObject(taken);
   await folder.stop();
   expect(await folder.run('restore.js')).toBe('');
   await Promise.all(ids.map((id) => folder.start(/listens on/u, ['node.js', `new/${id}`])));
-  folder.write(
-    'again.js',
-    readFileSync(folder.of('book.js'), 'utf8').replace("'cluster'", "'new'"),
-  );
-  await expect(folder.run('again.js')).rejects.toThrow('taken: Ada');
+  await expect(follow('new')).rejects.toMatchObject(taken);
 });
