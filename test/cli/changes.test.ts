@@ -365,7 +365,7 @@ describe('join', () => {
     expect(await add('x'.repeat(20_000))).toContain('more than 16384 bytes');
     expect(await add(text, 'client', 'add', '--role=reader')).toContain('use tangaroa member add');
     // The file as some editors and shells save it.
-    const accepted = /^members\.n5\.publicKey +- +[0-9a-f]{32}$/mu;
+    const accepted = /^key of node n5 +- +[0-9a-f]{32}$/mu;
     expect(await add(`\ufeff\r\n${text.replaceAll(',', ',\r\n ')}\r\n`)).toMatch(accepted);
     expect(await add(Buffer.from(`\ufeff${text}`, 'utf16le'))).toMatch(accepted);
   });
@@ -410,7 +410,7 @@ describe('several administrators', () => {
     expect(early.err).toContain('1 more administrator must sign it');
     const shown = await stage.run('change', 'show', file);
     expect(shown.out).toBe('would make epoch 1: client shop is writer\n');
-    expect(shown.err).toMatch(/^clients\.shop\.publicKey +- +[0-9a-f]{32}$/mu);
+    expect(shown.err).toMatch(/^key of client shop +- +[0-9a-f]{32}$/mu);
     const second = await stage.out('change', 'sign', file, '--key', 'alice');
     expect(second).toContain('signed by alice and root; that is enough');
     expect(await stage.run('change', 'submit', file)).toEqual({
@@ -455,7 +455,7 @@ describe('several administrators', () => {
     expect(second.err).toContain('signed by alice and root: client shop is writer\n');
     expect(first.err).toContain('signed by root: client shop is writer\n');
     for (const { err } of [first, second])
-      expect(err).toMatch(/^clients\.shop\.publicKey +- +[0-9a-f]{32}$/mu);
+      expect(err).toMatch(/^key of client shop +- +[0-9a-f]{32}$/mu);
   });
 
   test('sign through links and pipes, which stay', async () => {
@@ -487,7 +487,9 @@ describe('several administrators', () => {
     const one = 'epoch 1: one administrator is enough for a change\n';
     expect(await stage.out('change', 'submit', a, b)).toBe(one);
     const { err } = await stage.run('change', 'submit', late);
-    expect(err).toContain('it was prepared for epoch 0, but the current epoch is 1');
+    expect(err).toMatch(
+      /it was prepared for epoch 0, but the current epoch is 1.*prepare it again/u,
+    );
     expect(await stage.out('client', 'remove', 'alice')).toContain('epoch 2');
   });
 });

@@ -4,7 +4,7 @@
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { diffConfigurations } from '../../src/cli/output/changed-fields.ts';
+import { diffConfigurations, formatConfigChange } from '../../src/cli/output/changed-fields.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
 import { toHex } from '../../src/base/bytes.ts';
@@ -172,5 +172,48 @@ test('G3: any difference in any field is shown with its new value, whatever else
       }
     }),
     { numRuns: 40 },
+  );
+});
+
+const tableOf = (before: Configuration, after: Configuration): string =>
+  formatConfigChange(before, after, (_, text) => text);
+
+test("the table has the user's terms, and no row for what every change has", () => {
+  const added = { ...client('acme.app', '8'), listed: 1 as never };
+  const limits = [{ prefix: '', bytes: 2 ** 30 }];
+  const after = {
+    ...PRESENT,
+    epoch: 1 as never,
+    first: n2,
+    clients: [added],
+    limits,
+    deadAfterMs: 5,
+  };
+  expect(
+    tableOf({ ...PRESENT, epoch: 0 as never }, after)
+      .replaceAll(/ {2,}/gu, '|')
+      .split('\n'),
+  ).toEqual([
+    'what changes|now|after the change',
+    `key of client acme.app|-|${'08'.repeat(16)}`,
+    'role of client acme.app|-|writer',
+    `key of client shop|${'07'.repeat(16)}|-`,
+    'role of client shop|writer|-',
+    'silence until a standby takes over|-|5ms',
+    'total space limit|-|1GiB',
+    "it applies only as the cluster's change number 1, after which n2 leads",
+    '',
+  ]);
+});
+
+test('G3: the table hides no difference, either', () => {
+  fc.assert(
+    fc.property(choices, choices, (one, other) => {
+      const [before, meant] = [configurationOf(one), configurationOf(other)];
+      const expected = tableOf(before, meant);
+      for (const [altered] of alterations(meant))
+        expect(tableOf(before, altered as Configuration)).not.toBe(expected);
+    }),
+    { numRuns: 10 },
   );
 });

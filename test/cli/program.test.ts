@@ -148,7 +148,9 @@ describe('the program', () => {
       error: {
         code: 'no-cluster',
         message: 'there is no cluster: none/genesis.json does not exist',
-        hint: 'start one with tangaroa dev, or name another with --cluster',
+        hint: expect.stringMatching(
+          /^start one with tangaroa dev, .* tangaroa join \S+ --from .*--cluster$/u,
+        ) as string,
         retryable: false,
         exitCode: code,
       },

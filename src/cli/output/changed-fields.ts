@@ -4,7 +4,7 @@
  */
 import { toHex } from '../../base/bytes.ts';
 import { toJsonFields } from '../../base/json.ts';
-import { sanitize } from '../../base/text.ts';
+import { formatExactSize, sanitize } from '../../base/text.ts';
 import type { Configuration } from '../../consensus/model/configuration.ts';
 import type { TextStyler } from './style.ts';
 import { leftAlignedColumn, formatItemTable, type ColumnWithFormatter } from './table.ts';
@@ -57,12 +57,68 @@ function textOf(value: unknown): string {
   return sanitize(JSON.stringify(value), Infinity);
 }
 
-const COLUMNS: readonly ColumnWithFormatter<ChangedField>[] = [
-  [leftAlignedColumn('field'), ({ field }) => field],
-  [leftAlignedColumn('now'), ({ before }) => before ?? '-'],
-  [leftAlignedColumn('after the change'), ({ after }) => after ?? '-'],
+/** The user's term for each field. A field without one keeps its path, so that none is hidden. */
+const LABELS: readonly (readonly [field: RegExp, label: string])[] = [
+  [/^clients\.(.+)\.publicKey$/u, 'key of client $1'],
+  [/^clients\.(.+)\.role$/u, 'role of client $1'],
+  [/^clients\.(.+)\.listed$/u, 'change from which the id of client $1 dates'],
+  [/^members\.(.+)\.address$/u, 'address of node $1'],
+  [/^members\.(.+)\.publicKey$/u, 'key of node $1'],
+  [/^members\.(.+)\.nextKey$/u, 'next key of node $1'],
+  [/^limits\.""\.bytes$/u, 'total space limit'],
+  [/^limits\.(.+)\.bytes$/u, 'space limit of $1'],
+  [/^target$/u, 'next voters'],
+  [/^suspended$/u, 'suspended nodes'],
+  [/^sealed$/u, 'sealed prefixes'],
+  [/^encrypted$/u, 'encrypted links'],
+  [/^administrators$/u, 'administrators that must sign'],
+  [/^deadAfterMs$/u, 'silence until a standby takes over'],
+  [/^replacesConvicted$/u, 'standbys replace convicted voters'],
+  [/^machineVersion$/u, 'version of the state machine'],
+  [/^parameters\.heartbeatIntervalMs$/u, 'heartbeat'],
+  [/^parameters\.electionTimeoutMs$/u, 'election timeout'],
+  [/^parameters\.requestTimeoutMs$/u, 'request timeout'],
+  [/^parameters\.clockDriftMs$/u, 'clock drift'],
+  [/^parameters\.capacityBytes$/u, 'capacity'],
 ];
 
-export function changedFieldsTable(fields: readonly ChangedField[], style: TextStyler): string {
-  return formatItemTable(COLUMNS, fields, style);
+function labelOf(field: string): string {
+  const found = LABELS.find(([pattern]) => pattern.test(field));
+  return found === undefined ? field : field.replace(...found);
+}
+
+/** Adds the unit with which the field's name ends. */
+function cellOf(field: string, value: string | null): string {
+  if (value === null) return '-';
+  if (/[bB]ytes$/u.test(field)) return formatExactSize(Number(value));
+  return field.endsWith('Ms') ? `${value}ms` : value;
+}
+
+const COLUMNS: readonly ColumnWithFormatter<ChangedField>[] = [
+  [leftAlignedColumn('what changes'), ({ field }) => labelOf(field)],
+  [leftAlignedColumn('now'), ({ field, before }) => cellOf(field, before)],
+  [leftAlignedColumn('after the change'), ({ field, after }) => cellOf(field, after)],
+];
+
+/**
+ * Formats all differences for a signer. Every change has an epoch and a first leader, so a sentence below the table
+ * names these. The date of a client's id has no row if it only follows from the client's new or removed key (C1).
+ */
+export function formatConfigChange(
+  before: Configuration,
+  after: Configuration,
+  style: TextStyler,
+): string {
+  const changed = diffConfigurations(before, after);
+  const fields = new Set(changed.map(({ field }) => field));
+  const followsFromKey = ({ field, after: value }: ChangedField): boolean =>
+    field.endsWith('.listed') &&
+    fields.has(field.replace(/listed$/u, 'publicKey')) &&
+    (value === null || value === String(after.epoch));
+  const rows = changed.filter(
+    (each) => !['epoch', 'first'].includes(each.field) && !followsFromKey(each),
+  );
+  const table = rows.length === 0 ? '' : formatItemTable(COLUMNS, rows, style);
+  const leader = after.first ?? after.voters[0];
+  return `${table}it applies only as the cluster's change number ${after.epoch}, after which ${leader} leads\n`;
 }
