@@ -43,7 +43,7 @@ export type { Lock, LockOptions, LockSignal } from './locks/lock.ts';
 export type { Sealer } from './sealing/sealer.ts';
 export type { Joining } from './admin/joining.ts';
 export type { ChangeTexts, SignedChange } from './admin/signed-change.ts';
-export type { Edit, EditOptions, NewMember } from './admin/edit.ts';
+export type { Edit, EditOptions, NewClient, NewMember } from './admin/edit.ts';
 export type {
   Configuration as ClusterConfiguration,
   ClientRecord,

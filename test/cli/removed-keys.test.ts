@@ -120,3 +120,24 @@ test('client role names the rights that it takes away', async () => {
     'narrowed loses the right to read all keys, and to write all below a/, and to make backups',
   );
 });
+
+test('client add lists several clients in one change, and one bad request refuses all', async () => {
+  const [one, two] = [await request('one', '--client=one'), await request('two', '--client=two')];
+  const damaged = stage.path('damaged.json');
+  writeFileSync(damaged, readFileSync(two, 'utf8').replace('"two"', '"too"'));
+  const add = ['client', 'add', one, '--role=writer:one/', 'three', '--role=backup'];
+  expect(await stage.fail(2, ...add, two)).toContain('3 clients and 2 roles');
+  for (const bad of [damaged, one, 'admin']) await stage.fail(3, ...add, bad, '--role=reader');
+  expect([await isListed('one'), existsSync(stage.path('old/clients/three.key'))]).toEqual([
+    false,
+    false,
+  ]);
+  const file = stage.path('several.json');
+  await stage.do(...add, two, '--role=reader', '--output', file);
+  expect(await stage.fail(0, 'change', 'sign', file)).toMatch(
+    /role of client one +- +writer:one\/\n.*role of client three +- +backup\n.*role of client two +- +reader\n/su,
+  );
+  await stage.do('change', 'submit', file);
+  expect([await isListed('one'), await isListed('two')]).toEqual([true, true]);
+  await stage.do('backup', stage.path('by-three'), '--key=three');
+});

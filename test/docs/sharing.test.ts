@@ -118,6 +118,19 @@ async function secretsOf(company: string): Promise<readonly Buffer[]> {
   return secrets;
 }
 
+/** Checks that only these companies have clients, that each has a limit, and that the total has room for all limits. */
+async function expectOnlyMembers(members: readonly string[]): Promise<void> {
+  const { clients, limits } = (
+    JSON.parse(await shell('acme', 'tangaroa change show --json')) as {
+      configuration: { clients: { name: string }[]; limits: { prefix: string; bytes: number }[] };
+    }
+  ).configuration;
+  expect(new Set(clients.map(({ name }) => name.split('-')[0]))).toEqual(new Set(members));
+  const [total, ...shares] = limits;
+  expect(shares.map(({ prefix }) => prefix)).toEqual(COMPANIES.map((each) => `${each}/`));
+  expect(shares.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(total!.bytes);
+}
+
 test.for(['key-value', 'etcd'])(
   'B3, G5, L1: companies found, change and restore a cluster of the %s service, and share no secret',
   { timeout: 600_000 },
@@ -140,6 +153,8 @@ test.for(['key-value', 'etcd'])(
       if (line.includes('join new --name')) {
         if (isEtcd)
           await expect.poll(() => shell('omega', 'etcdctl put omega/early 1')).toBe('OK\n');
+        else await shell('omega', 'tangaroa put omega/early 1');
+        await expectOnlyMembers(COMPANIES.filter((company) => company !== 'delta'));
         expect(await nodes.exited('delta'), 'the replaced node stops').toMatchObject({ code: 0 });
         await nodes.end('SIGTERM');
         members = COMPANIES.filter((company) => company !== 'delta');
@@ -154,7 +169,12 @@ test.for(['key-value', 'etcd'])(
     if (isEtcd) {
       for (const company of members) await shell(company, 'etcdctl put $ME/later 1');
       await expect(shell('beta', 'etcdctl put acme/later 2')).rejects.toThrow('permission denied');
-    } else await shell('acme', 'tangaroa put acme/later 1 --cluster new');
+    } else {
+      for (const company of members) await shell(company, 'tangaroa put $ME/later 1 --cluster new');
+      await expect(shell('beta', 'tangaroa put acme/later 2 --cluster new')).rejects.toThrow(
+        'forbidden',
+      );
+    }
     await nodes.end('SIGTERM');
 
     const wire = streams.map((chunks) => Buffer.concat(chunks));
