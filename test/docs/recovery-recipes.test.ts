@@ -201,10 +201,10 @@ test('the nightly backup keeps a deleted key for a week, and removes nothing aft
   await stage.do('client', 'add', 'backup', '--role=backup');
   mkdirSync(stage.path('backup'));
   const recipe = recipeOf('docs/backups.md', 'tangaroa backup').replaceAll('/backup/', 'backup/');
-  const night = (day: number) => paste(stage, `date() { echo 2030-01-0${day}T02; }\n${recipe}`);
+  const night = (day: number) => paste(stage, `date() { echo 2030-01-0${day}T0000; }\n${recipe}`);
   const age = (day: number, days: number) => {
     const time = new Date(Date.now() - days * 86_400_000);
-    utimesSync(stage.path(`backup/kv.2030-01-0${day}T02`), time, time);
+    utimesSync(stage.path(`backup/kv.2030-01-0${day}T0000`), time, time);
   };
   await stage.do('put', 'lost', 'value');
   expect(await night(1)).toBe(0);
@@ -213,11 +213,15 @@ test('the nightly backup keeps a deleted key for a week, and removes nothing aft
   expect(await night(2)).toBe(0);
   const exported = (name: string) => stage.do('export', '--backup', stage.path('backup', name));
   expect(await exported('kv')).toBe('');
-  expect(await exported('kv.2030-01-01T02')).toContain('lost');
+  expect(await exported('kv.2030-01-01T0000')).toContain('lost');
   age(1, 9);
   expect(await night(3)).toBe(0);
   age(2, 9);
   rmSync(stage.path('old/clients/backup.key'));
   expect(await night(4)).not.toBe(0);
-  expect(readdirSync(stage.path('backup'))).toEqual(['kv', 'kv.2030-01-02T02', 'kv.2030-01-03T02']);
+  expect(readdirSync(stage.path('backup'))).toEqual([
+    'kv',
+    'kv.2030-01-02T0000',
+    'kv.2030-01-03T0000',
+  ]);
 });

@@ -127,7 +127,7 @@ async function expectOnlyMembers(members: readonly string[]): Promise<void> {
   ).configuration;
   expect(new Set(clients.map(({ name }) => name.split('-')[0]))).toEqual(new Set(members));
   const [total, ...shares] = limits;
-  expect(shares.map(({ prefix }) => prefix)).toEqual(COMPANIES.map((each) => `${each}/`));
+  expect(shares.map(({ prefix }) => prefix)).toEqual(COMPANIES.map((each) => `${each}/`).sort());
   expect(shares.reduce((sum, { bytes }) => sum + bytes, 0)).toBeLessThan(total!.bytes);
 }
 

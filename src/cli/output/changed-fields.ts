@@ -84,7 +84,7 @@ const LABELS: readonly (readonly [field: RegExp, label: string])[] = [
 
 function labelOf(field: string): string {
   const found = LABELS.find(([pattern]) => pattern.test(field));
-  return found === undefined ? field : field.replace(...found);
+  return found === undefined ? field : field.replace(found[0], found[1]);
 }
 
 /** Adds the unit with which the field's name ends. */
