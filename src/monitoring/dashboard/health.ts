@@ -46,6 +46,18 @@ export function healthHeadline(overview: ClusterOverview): string {
   return overview.notReady.length > 0 ? `${node} is not ready` : 'Available, but no voter may fail';
 }
 
+/** Writes fail, although enough voters seem to work. A voter that has stopped counts as silent only seconds later. */
+function isCauseUnknown({ stalled, reserve }: ClusterOverview): boolean {
+  return stalled !== null && reserve.mayStop >= 0;
+}
+
+export function describeVoters(overview: ClusterOverview): string {
+  const { healthy, voters, quorum } = overview.reserve;
+  return isCauseUnknown(overview)
+    ? `${quorum} of ${voters} voters must work together, but do not`
+    : `${healthy} of ${voters} voters work, ${quorum} are needed`;
+}
+
 function causeAndRemedy({ stalled, members, reserve }: ClusterOverview): string {
   const missing = members
     .filter(({ standing, state }) => VOTING.includes(standing) && state !== 'up')
@@ -84,7 +96,7 @@ export function describeHealth(overview: ClusterOverview): string {
           ...troubled.map(({ id, fault }) => `${id} ${fault}`),
         ]
       : [stalled.text]),
-    describeTolerance(overview),
+    ...(isCauseUnknown(overview) ? [] : [describeTolerance(overview)]),
     ...(differing.length === 0
       ? []
       : [`The state of ${formatList(differing)} differs from that of a quorum`]),

@@ -12,7 +12,7 @@ import { renderPlots } from './plot.ts';
 import type { DashboardHistory } from './leader-periods.ts';
 import { renderLeaderTimeline } from './leader-timeline.ts';
 import { timeAxisFor, formatTimeOfDay } from './time-axis.ts';
-import { healthLevelOf, healthHeadline, describeHealth } from './health.ts';
+import { healthLevelOf, healthHeadline, describeHealth, describeVoters } from './health.ts';
 
 const POLL_MS = 2_000;
 /** A hidden tab still polls, because its title shows the cluster's health. */
@@ -70,7 +70,7 @@ function draw(overview: ClusterOverview): void {
   document.title = `${title} · ${cluster}`;
   renderIfChanged('mood', title, () => [title]);
   renderIfChanged('verdict', verdict, () => [verdict]);
-  renderIfChanged('voters', [members.map(({ state }) => state), overview.reserve], () => [
+  renderIfChanged('voters', [members.map(({ state }) => state), describeVoters(overview)], () => [
     renderVoters(overview),
   ]);
   const { disk } = overview;

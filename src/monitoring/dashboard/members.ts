@@ -3,6 +3,7 @@ import { maxOf } from '../../base/collections.ts';
 import { formatAge, groupDigits } from '../../base/text.ts';
 import type { MemberOverview, ClusterOverview } from '../../health/overview.ts';
 import { htmlElement } from './elements.ts';
+import { describeVoters } from './health.ts';
 
 const COLUMNS = ['Node', 'State', 'Log', 'Behind', 'Heard', 'Address', 'Key'] as const;
 
@@ -73,18 +74,18 @@ function formatLastHeard({ heardAgoMs, fault }: MemberOverview): string {
 }
 
 /** A marker for each voter, working ones first, and the size of a quorum. */
-export function renderVoters({ members, reserve }: ClusterOverview): HTMLElement {
+export function renderVoters(overview: ClusterOverview): HTMLElement {
+  const { members } = overview;
   const voters = members.filter(({ standing }) => standing === 'voter' || standing === 'leaving');
   const order = ['up', 'stuck', 'silent', 'faulty'];
   const sorted = voters.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
   const marks = sorted.map(({ id, state }) =>
     htmlElement('li', { class: `mark ${state}`, title: `${id} is ${state}` }),
   );
-  const text = `${reserve.healthy} of ${reserve.voters} voters work, ${reserve.quorum} are needed`;
   return htmlElement(
     'div',
     { class: 'voters' },
     htmlElement('ul', { 'aria-hidden': 'true' }, marks),
-    htmlElement('span', {}, text),
+    htmlElement('span', {}, describeVoters(overview)),
   );
 }

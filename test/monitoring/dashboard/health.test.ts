@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
-import { describeHealth, healthHeadline } from '../../../src/monitoring/dashboard/health.ts';
+import {
+  describeHealth,
+  describeVoters,
+  healthHeadline,
+} from '../../../src/monitoring/dashboard/health.ts';
 import { buildOverview, type ClusterOverview } from '../../../src/health/overview.ts';
 import { CONTRADICTION, viewOf, type ReportOverrides } from '../../health/reports.ts';
 
@@ -82,3 +86,12 @@ test.for([
     expect(describeHealth({ ...HEALTHY, reserve })).toContain(text);
   },
 );
+
+test('while writes fail, the page does not claim that enough voters work, or that one may fail', () => {
+  const stalled = overviewOf({ accepted: 812 });
+  expect(describeVoters(stalled)).toBe('3 of 4 voters must work together, but do not');
+  expect(describeHealth(stalled)).not.toContain('may fail');
+  expect(describeVoters(HEALTHY)).toBe('4 of 4 voters work, 3 are needed');
+  const short = overviewOf({ missing: { node2: OUTAGE, node3: OUTAGE } });
+  expect(describeVoters(short)).toBe('2 of 4 voters work, 3 are needed');
+});
