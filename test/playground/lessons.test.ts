@@ -7,15 +7,30 @@ import {
 } from '../../scripts/playground/lessons/lesson.ts';
 import { LESSONS } from '../../scripts/playground/lessons/lessons.ts';
 import { PlaygroundRun } from '../../scripts/playground/run/run.ts';
+import { clusterVerdictAt } from '../../scripts/playground/run/verdict.ts';
 import { NODE_RUNTIME } from '../../scripts/sim/node-runtime.ts';
+import { findContradictions } from './plain-reading.ts';
 
 /** A time longer than any step. */
 const STEP_MS = 8_000;
 /** The number of seeds to try for one that matches the text. */
 const SEEDS = 400;
 
+/** The first word of Raft's and Tangaroa's verdicts at the end of each step. */
+const HEADLINES: Record<string, string> = {
+  election: 'Waiting/Nothing Waiting/Nothing Nothing/Nothing Nothing/Nothing',
+  'dead-leader': 'Nothing/Nothing Nothing/Nothing Waiting/Nothing Nothing/Nothing Nothing/Nothing',
+  'lying-leader': 'Nothing Broken Broken Broken',
+  'same-lie': 'Nothing/Nothing Broken/Nothing Broken/Nothing Broken/Nothing Broken/Nothing',
+  'disruptive-follower': 'Nothing/Nothing Stopped/Nothing Stopped/Nothing Stopped/Nothing',
+};
+
 /** The claims of the first failed step that did not come true. */
-async function missing(lesson: Lesson, seed: number): Promise<readonly string[]> {
+async function missing(
+  lesson: Lesson,
+  seed: number,
+  atStepEnd?: (run: PlaygroundRun) => void,
+): Promise<readonly string[]> {
   const run = new PlaygroundRun({
     setup: { ...lesson.setup, seed },
     protocols: lesson.protocols,
@@ -26,6 +41,7 @@ async function missing(lesson: Lesson, seed: number): Promise<readonly string[]>
   await tour.begin();
   for (;;) {
     await tour.advance(run.nowMs + STEP_MS);
+    atStepEnd?.(run);
     if (!tour.isDone || tour.isLast)
       return tour.step.expectedEvents
         .filter((sight) => !tour.hasSeen(sight))
@@ -44,8 +60,17 @@ async function otherSeed(): Promise<string> {
 }
 
 test.for(LESSONS)('lesson $name: all its claims come true', async (lesson) => {
-  const unseen = await missing(lesson, lesson.setup.seed);
+  const headlines: string[] = [];
+  const unseen = await missing(lesson, lesson.setup.seed, ({ clusters, nowMs }) => {
+    const words = clusters.map(({ protocol, recorder: { record } }) => {
+      const verdict = clusterVerdictAt(record, protocol, nowMs);
+      expect(findContradictions(verdict, record, protocol, nowMs)).toEqual([]);
+      return verdict.headline.split(/\W/u)[0];
+    });
+    headlines.push(words.join('/'));
+  });
   expect(unseen, unseen.length === 0 ? '' : await otherSeed()).toEqual([]);
+  expect(headlines.join(' ')).toBe(HEADLINES[lesson.name]);
 });
 
 test('a lesson fails if its claims do not come true', async () => {

@@ -12,7 +12,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LESSONS } from '../../scripts/playground/lessons/lessons.ts';
-import { formatPageRoute } from '../../scripts/playground/run/link.ts';
+import { ACTIONS_MAX, formatPageRoute } from '../../scripts/playground/run/link.ts';
 import { allNodeNames } from '../../scripts/playground/run/setup.ts';
 import { NO_PLAN_OVERRIDES } from '../../scripts/sim/simulator/plan.ts';
 import { runSeed } from '../../scripts/sim/simulator/run.ts';
@@ -369,3 +369,56 @@ test.skipIf(browser === null)(`the keyboard's focus survives each action${why}`,
     'Play this s',
   ]);
 });
+
+test.skipIf(browser === null)(`Space plays and pauses, and presses no button${why}`, async () => {
+  const said = await openInFrame(
+    1280,
+    linkTo(700),
+    `const space = (control) => {
+      control.focus();
+      const event = new KeyboardEvent('keydown', { key: ' ', bubbles: true, cancelable: true });
+      return [control.dispatchEvent(event) ? 'left to it' : 'taken', $$('#clock .play')[0].title];
+    };
+    const inRun = [button('Write'), $$('.node')[0], $$('#value')[0], $$('.choices input')[0]].map(space);
+    frame.contentWindow.location.hash = '#lesson=same-lie';
+    (await until(() => button('Skip'))).click();
+    space(await until(() => button('Next step')));
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    return [...inRun, textsOf('#guide h2')];`,
+  );
+  expect(said).toEqual([
+    ['taken', 'Pause'],
+    ['taken', 'Play'],
+    ['left to it', 'Play'],
+    ['left to it', 'Play'],
+    ['Two clusters'],
+  ]);
+});
+
+test.skipIf(browser === null)(`the playback bar hides no focused button${why}`, async () => {
+  const said = await openInFrame(
+    1280,
+    linkTo(700),
+    `$$('.choices input')[1].click();
+    return $$('.free button:enabled').filter((each) => {
+      each.focus();
+      return each.getBoundingClientRect().bottom > $$('#clock')[0].getBoundingClientRect().top;
+    }).map((each) => each.textContent);`,
+  );
+  expect(said).toEqual([]);
+});
+
+test.skipIf(browser === null)(
+  `the page takes no action that its link cannot hold${why}`,
+  async () => {
+    const said = await openInFrame(
+      1280,
+      linkTo(10, ...Array.from({ length: ACTIONS_MAX - 1 }, () => '10 heal')),
+      `for (const _ of [1, 2]) button('Restore all').click();
+    await until(() => textsOf('#details')[0].includes('too long for a link'));
+    await reload();
+    return [new URLSearchParams(frame.contentWindow.location.hash).getAll('do').length, textsOf('#details')[0]];`,
+    );
+    expect(said).toEqual([ACTIONS_MAX, expect.not.stringContaining('cannot be read')]);
+  },
+);

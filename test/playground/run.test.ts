@@ -126,6 +126,17 @@ test('a standby replaces a node that contradicts itself', async () => {
   ]);
 });
 
+test('a killed standby stays in the picture, and can be restarted', async () => {
+  const run = begin(['tangaroa']);
+  await run.advance(300);
+  await run.act({ type: 'standby', node: N5 });
+  await run.advance(2_000);
+  await run.act({ type: 'kill', node: N5 });
+  expect(sceneIn(run).nodes.at(-1)).toMatchObject({ id: N5, isUp: false });
+  await run.act({ type: 'restart', node: N5 });
+  expect(sceneIn(run).nodes.at(-1)).toMatchObject({ id: N5, isUp: true });
+});
+
 test('a standby can leave', async () => {
   const run = begin(['tangaroa']);
   await run.advance(300);

@@ -34,7 +34,7 @@ export interface Lesson {
 /** No step of a lesson takes longer. */
 const STEP_MS_MAX = 20_000;
 
-const EMPTY_SCENE: ClusterDiagramState = { nodes: [], clients: [], cut: [], slow: [] };
+const EMPTY_SCENE: ClusterDiagramState = { nodes: [], quorum: 0, clients: [], cut: [], slow: [] };
 
 export function currentDiagramStates(run: PlaygroundRun): DiagramStateByProtocol {
   const sceneOf = (protocol: ProtocolName): ClusterDiagramState =>

@@ -1,5 +1,5 @@
 /** The lesson about a lying leader, which plain Raft does not tolerate. */
-import { hasCommittedEntry, findLeaderView, findDivergedIndexes } from '../run/scene.ts';
+import { hasCommittedEntry, findLeaderView, haveHonestLogsDiverged } from '../run/scene.ts';
 import {
   expectClientAnswer,
   NODE_1,
@@ -67,7 +67,7 @@ export const LYING_LEADER_LESSON: Lesson = {
           text: 'n1 still leads, and honest nodes hold different data',
           isSeen: ({ raft }) =>
             findLeaderView(raft)?.id === NODE_1 &&
-            findDivergedIndexes(raft).length > 0 &&
+            haveHonestLogsDiverged(raft) &&
             findRequestView(raft, 'Ben', 'y=2')?.answer === 'done',
         },
       ],

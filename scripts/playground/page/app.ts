@@ -4,7 +4,7 @@ import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import { NO_PLAN_OVERRIDES } from '../../sim/simulator/plan.ts';
 import type { SimRunResult, SimFailure } from '../../sim/simulator/run.ts';
 import type { SimRuntime } from '../../sim/simulator/runtime.ts';
-import { formatPageRoute, type PageRoute } from '../run/link.ts';
+import { ACTIONS_MAX, formatPageRoute, LINK_MS_MAX, type PageRoute } from '../run/link.ts';
 import type { PlaygroundAction } from '../run/setup.ts';
 import { PageAddress } from './address.ts';
 import { browserSimRuntime } from './browser-runtime.ts';
@@ -101,7 +101,11 @@ export class PlaygroundApp {
       this.#clusters.element,
       this.#clock.element,
     );
-    bindKeyboardShortcuts({ clock: this.#clock, next: () => this.#next() });
+    bindKeyboardShortcuts({
+      toggle: () => (this.#continuation === null ? this.#clock.toggle() : this.#replayStep()),
+      step: (direction) => this.#clock.step(direction),
+      next: () => this.#next(),
+    });
   }
 
   open(hash: string): void {
@@ -226,6 +230,9 @@ export class PlaygroundApp {
     this.#enqueue(async () => {
       // Round up: an action at a past time would force a replay of the whole run.
       const atMs = Math.ceil(this.#player.shownMs);
+      const earlier = playback.run.actions.filter((each) => each.atMs <= atMs);
+      if (earlier.length >= ACTIONS_MAX || atMs > LINK_MS_MAX)
+        return this.#details.showNotice('This run is too long for a link. Go back, or start over.');
       await playback.run.advance(atMs);
       await playback.run.act(action, atMs);
       this.#player.seek(atMs);
@@ -295,7 +302,10 @@ export class PlaygroundApp {
     this.#details.updateLegend(playback.parts());
     this.#drawGuide(playback);
     if (playback.type === 'run') this.#free.draw(playback.run, shownMs);
-    if (this.#isWatching) this.#clusters.reveal(this.#clock.element.getBoundingClientRect().top);
+    if (!this.#isWatching) return;
+    this.#clusters.reveal(this.#clock.element.getBoundingClientRect().top);
+    // The keyboard's focus matters more than the whole picture.
+    this.#guide.querySelector(':focus-visible')?.scrollIntoView({ block: 'nearest' });
     this.#isWatching = false;
   }
 

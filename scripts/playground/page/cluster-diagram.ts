@@ -2,7 +2,7 @@
 import { svgElement } from '../../../src/monitoring/dashboard/elements.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
 import type { RecordedFrame } from '../run/record.ts';
-import type { ClientView, ClusterDiagramState } from '../run/scene.ts';
+import { formatLinkName, type ClientView, type ClusterDiagramState } from '../run/scene.ts';
 import type { ClusterRecorder } from '../run/recorder.ts';
 import {
   clientCoordinates,
@@ -112,7 +112,7 @@ export class ClusterDiagram {
   #linkLines({ nodes, cut, slow }: ClusterDiagramState): readonly SVGElement[] {
     return nodes.flatMap(({ id: a }, i) =>
       nodes.slice(i + 1).map(({ id: b }) => {
-        const name = a < b ? `${a}-${b}` : `${b}-${a}`;
+        const name = formatLinkName([a, b]);
         const [from, to] = [this.#pointOf(a), this.#pointOf(b)];
         const state = cut.includes(name) ? 'cut' : slow.includes(name) ? 'slow' : '';
         return svgElement('line', {

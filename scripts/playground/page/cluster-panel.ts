@@ -46,22 +46,27 @@ export class ClusterPanel {
     const scene = record.sceneAt(viewState.ms);
     this.#ring.draw(recorder, viewState);
     this.#logs.draw(scene, record);
-    this.#drawVerdict(clusterVerdictAt(record, protocol, viewState.ms));
+    const verdict = clusterVerdictAt(record, protocol, viewState.ms);
+    this.#drawVerdict(verdict);
     this.#drawTraitors([
       ...scene.nodes
-        .filter(({ isLying }) => isLying)
-        .map(({ id, attacks }) => `${id} lies: ${attacks.join(', ')}`),
+        .filter(({ hasLied }) => hasLied)
+        .map(({ id, isLying, attacks }) =>
+          isLying ? `${id} lies: ${attacks.join(', ')}` : `${id} lied earlier`,
+        ),
       ...record.violationsAt(viewState.ms).map(describeViolation),
     ]);
     const leader = findLeaderView(scene);
-    const text = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}`;
+    const lack = verdict.hasLeader ? '' : ', without a quorum';
+    const text = leader === null ? 'Nobody leads' : `${leader.id} leads term ${leader.term}${lack}`;
     if (this.#state.textContent !== text) this.#state.textContent = text;
   }
 
-  #drawVerdict({ isBroken, headline, sentences }: ClusterVerdict): void {
+  #drawVerdict({ isBroken, hasLeader, headline, sentences }: ClusterVerdict): void {
     const [title, text] = [`${headline}.`, ` ${sentences.join(' ')}`];
     if (this.#verdict.textContent === title + text) return;
     this.#verdict.classList.toggle('broken', isBroken);
+    this.#verdict.classList.toggle('waiting', !isBroken && !hasLeader);
     this.#verdict.replaceChildren(htmlElement('b', {}, title), text);
   }
 

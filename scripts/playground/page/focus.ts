@@ -5,7 +5,7 @@ const CONTROLS = 'button:enabled, input:enabled, select:enabled, a[href], [tabin
 export class FocusKeeper {
   /** The focused control and its ancestors, the innermost first. */
   #path: readonly Element[] = [];
-  /** After a click, the space bar must not press a button that the user has not chosen. */
+  /** After a click, Enter must not press a button that the user has not chosen. */
   #usesPointer = false;
 
   constructor() {

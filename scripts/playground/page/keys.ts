@@ -1,43 +1,35 @@
 /** The keyboard: the space bar plays and pauses, the arrows step, and N continues with the next step of a lesson. */
-import type { PlaybackControls } from './playback-controls.ts';
 
 export interface KeyboardShortcutDeps {
-  readonly clock: PlaybackControls;
+  readonly toggle: () => void;
+  readonly step: (direction: 1 | -1) => void;
   readonly next: () => void;
 }
 
-/** Elements that handle key presses themselves. */
-const INTERACTIVE_ELEMENTS = 'a, button, input, select, textarea, [role="button"]';
+const FIELDS = 'input, select';
+/** Only the space bar operates these from the keyboard. Buttons have Enter. */
+const CHOICES = 'select, [type="checkbox"]';
+const TEXT_FIELDS = 'input:not([type="checkbox"], [type="range"])';
 
-export function bindKeyboardShortcuts({ clock, next }: KeyboardShortcutDeps): void {
+export function bindKeyboardShortcuts({ toggle, step, next }: KeyboardShortcutDeps): void {
+  let isFocusByPointer = false;
+  addEventListener('pointerdown', () => (isFocusByPointer = true), true);
   addEventListener('keydown', (event) => {
-    const isTaken =
-      event.target instanceof Element && event.target.closest(INTERACTIVE_ELEMENTS) !== null;
-    if (event.ctrlKey || event.metaKey || event.altKey) return;
-    const act = {
-      ' ': () => clock.toggle(),
-      ArrowRight: () => clock.step(1),
-      ArrowLeft: () => clock.step(-1),
-      n: next,
-    }[event.key];
-    // Leave the space bar to a focused button or link, and all keys to a focused input field.
-    const isFree = !isTaken || (event.key !== ' ' && !isInput(event.target));
-    if (act === undefined || !isFree) return;
+    const { key, target } = event;
+    if (key === 'Tab') isFocusByPointer = false;
+    const act = { ' ': toggle, ArrowRight: () => step(1), ArrowLeft: () => step(-1), n: next }[key];
+    if (act === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+    const spaceTakers = isFocusByPointer ? TEXT_FIELDS : `${TEXT_FIELDS}, ${CHOICES}`;
+    if (target instanceof Element && target.matches(key === ' ' ? spaceTakers : FIELDS)) return;
     event.preventDefault();
-    act();
+    if (key !== ' ' || !event.repeat) act();
   });
 }
 
-/** Makes an SVG shape respond to clicks, Enter and the space bar, like a button. */
+/** Makes an SVG shape respond to clicks and Enter, like a button. */
 export function addSvgPressHandler(shape: SVGElement, act: () => void): void {
   shape.addEventListener('click', act);
   shape.addEventListener('keydown', (event) => {
-    if (event.key !== 'Enter' && event.key !== ' ') return;
-    event.preventDefault();
-    act();
+    if (event.key === 'Enter') act();
   });
-}
-
-function isInput(target: EventTarget | null): boolean {
-  return target instanceof HTMLInputElement || target instanceof HTMLSelectElement;
 }

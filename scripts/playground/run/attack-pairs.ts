@@ -32,3 +32,11 @@ export const EQUIVALENT_ATTACK_PAIRS: readonly EquivalentAttackPair[] = [
     attacks: { raft: 'yes-man', tangaroa: 'echo' },
   },
 ];
+
+/** The attacks among these that do nothing to Raft while their node has another role. */
+export const RAFT_ROLE_OF_ATTACK: Readonly<Record<string, 'leader' | 'follower'>> = {
+  'double-talk': 'leader',
+  usurp: 'follower',
+  'forged-forward': 'follower',
+  'yes-man': 'follower',
+};

@@ -12,10 +12,9 @@ import type { SimRuntime } from '../../sim/simulator/runtime.ts';
 import { SimCluster } from '../../sim/simulator/cluster.ts';
 import type { ProtocolName } from '../../../src/wire/protocol.ts';
 import { attacksAfter } from './active-attacks.ts';
-import { HarmDetector } from './harm-detector.ts';
 import { PlaygroundClient } from './page-client.ts';
 import { buildPlaygroundPlan } from './plan.ts';
-import { findLeaderView, type ClientView } from './scene.ts';
+import { findLeaderView, formatLinkName, type ClientView } from './scene.ts';
 import {
   CLIENT_NAMES,
   type PlaygroundAction,
@@ -33,7 +32,7 @@ export class PlaygroundCluster {
   readonly #random: Random;
   readonly #clients: PlaygroundClient[] = [];
   #activeLies: readonly StartAttackAction[] = [];
-  /** The nodes that have lied in this cluster. Their logs prove nothing, even after they have stopped lying. */
+  /** The nodes that have lied in this cluster. */
   readonly #liars = new Set<NodeId>();
   readonly #lies: readonly StartAttackAction[];
   readonly #cut = new Set<string>();
@@ -52,18 +51,23 @@ export class PlaygroundCluster {
     const plan = buildPlaygroundPlan(setup, protocol, lies, (lie) =>
       this.#activeLies.includes(lie),
     );
-    const hasLied = (node: NodeId): boolean => this.#liars.has(node);
-    const detector = new HarmDetector(hasLied);
     this.#world = new SimCluster(plan, this.#random.fork(), runtime, {
       isChecked: false,
-      observer: detector,
+      observer: {
+        executed: (node, entry, outcomes) =>
+          this.recorder.record.commits.addExecuted(
+            this.#world.scheduler.nowMs,
+            node,
+            entry,
+            outcomes,
+          ),
+        applied: () => undefined,
+      },
       traitorRandom: this.#random.fork(),
       makeClient: (id, deps) => {
         const client = new PlaygroundClient(id, {
           ...deps,
-          name: CLIENT_NAMES[this.#clients.length] as ClientView['name'],
           leader: () => findLeaderView(this.recorder.scene())?.id ?? null,
-          detector,
         });
         this.#clients.push(client);
         return client;
@@ -75,15 +79,11 @@ export class PlaygroundCluster {
       clients: () => this.#clients.map(viewOf),
       attacksOf: (node) =>
         this.#activeLies.flatMap((lie) => (lie.node === node ? (lie.attacks[protocol] ?? []) : [])),
-      hasLied,
-      harms: ({ nodes }) =>
-        detector.inspect(
-          nodes,
-          this.#world.nodes.filter(({ isHalted }) => isHalted).map(({ id }) => id),
-        ),
+      hasLied: (node) => this.#liars.has(node),
       links: () => ({ cut: [...this.#cut].sort(), slow: [...this.#slow].sort() }),
     });
     for (const node of this.#world.nodes) node.start();
+    this.recorder.capture();
   }
 
   get nextMs(): number {
@@ -192,11 +192,6 @@ export class PlaygroundCluster {
 
 function viewOf({ requests }: PlaygroundClient, number: number): ClientView {
   return { name: CLIENT_NAMES[number] as ClientView['name'], requests };
-}
-
-/** The name of a link, with the lower node name first. */
-export function formatLinkName([a, b]: readonly [NodeId, NodeId]): string {
-  return a < b ? `${a}-${b}` : `${b}-${a}`;
 }
 
 function bothWays(link: string): readonly string[] {

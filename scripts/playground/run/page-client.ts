@@ -9,9 +9,7 @@ import { encodeCommand, type KeyValueCommand } from '../../../src/key-value/comm
 import type { SimClientDeps, HonestSimClient } from '../../sim/simulator/clients/client.ts';
 import { encodeClientMessage } from '../../../src/wire/client.ts';
 import { describeClientRequest, describeCommandResults } from './entry-text.ts';
-import type { HarmDetector } from './harm-detector.ts';
 import type { NodeReplyView, ClientRequestView } from './scene.ts';
-import type { ClientName } from './setup.ts';
 
 /**
  * C4: after this time without an answer, the client sends the request to all nodes, and repeats that at the same
@@ -19,20 +17,20 @@ import type { ClientName } from './setup.ts';
  */
 const RETRY_MS = 600;
 
-interface SentRequest {
+interface SentRequest extends Pick<
+  ClientRequestView,
+  'digest' | 'text' | 'key' | 'value' | 'askedMs'
+> {
   readonly first: bigint;
   readonly frame: Uint8Array;
-  readonly text: string;
-  readonly askedMs: number;
   readonly replies: Map<NodeId, ClientReply>;
   answer: string | null;
+  answeredMs: number;
 }
 
 interface PlaygroundClientDeps extends SimClientDeps {
-  readonly name: ClientName;
   /** The node that the client takes to be the leader. */
   readonly leader: () => NodeId | null;
-  readonly detector: HarmDetector;
 }
 
 export class PlaygroundClient implements HonestSimClient {
@@ -61,16 +59,20 @@ export class PlaygroundClient implements HonestSimClient {
   pause(): void {}
 
   write(key: string, value: string, node: NodeId | null): void {
-    this.#ask({ type: 'put', key: utf8(key), value: utf8(value) }, node);
+    this.#ask(key, value, node);
   }
 
   /** Reads a key through the log, as if it were a write. */
   read(key: string, node: NodeId | null): void {
-    this.#ask({ type: 'get', key: utf8(key) }, node);
+    this.#ask(key, null, node);
   }
 
-  #ask(command: KeyValueCommand, node: NodeId | null): void {
-    const { makeRequest, scheduler, cluster, send, leader, detector, name } = this.#deps;
+  #ask(key: string, value: string | null, node: NodeId | null): void {
+    const command: KeyValueCommand =
+      value === null
+        ? { type: 'get', key: utf8(key) }
+        : { type: 'put', key: utf8(key), value: utf8(value) };
+    const { makeRequest, scheduler, cluster, send, leader } = this.#deps;
     const oldestOpen = [...this.#asked.values()].find(({ answer }) => answer === null);
     const first = this.#next++;
     const acknowledged = (oldestOpen?.first ?? first) - 1n;
@@ -79,6 +81,10 @@ export class PlaygroundClient implements HonestSimClient {
     const asked: SentRequest = {
       first,
       frame,
+      digest: request.digest,
+      key,
+      value,
+      answeredMs: Infinity,
       text: describeClientRequest(request),
       askedMs: scheduler.nowMs,
       replies: new Map(),
@@ -86,8 +92,6 @@ export class PlaygroundClient implements HonestSimClient {
     };
     this.#asked.set(request.digest, asked);
     this.#requests = null;
-    const isWrite = command.type === 'put';
-    detector.asked({ digest: request.digest, client: name, text: asked.text, isWrite });
     send(node ?? leader() ?? (cluster.nodes[0] as NodeId), frame);
     this.#repeat(asked);
   }
@@ -129,8 +133,7 @@ export class PlaygroundClient implements HonestSimClient {
     const equal = [...asked.replies.values()].filter((other) => isEqual(other, reply));
     if (asked.answer !== null || equal.length < this.#deps.cluster.repliesNeeded) return;
     asked.answer = describeCommandResults(reply);
-    const { requestDigest, index } = reply.signed.statement;
-    this.#deps.detector.answered(requestDigest, { index, results: reply.results });
+    asked.answeredMs = this.#deps.scheduler.nowMs;
   }
 
   /** The client's requests, for display. The same array is returned until a request changes. */
@@ -141,12 +144,13 @@ export class PlaygroundClient implements HonestSimClient {
 
   #view(): readonly ClientRequestView[] {
     const { repliesNeeded: needed } = this.#deps.cluster;
-    return [...this.#asked.values()].map(({ text, askedMs, replies, answer }) => {
+    return [...this.#asked.values()].map((request) => {
+      const { digest, text, key, value, askedMs, answeredMs, replies, answer } = request;
       const views = [...replies].map(([node, reply]): NodeReplyView => ({
         node,
         text: describeCommandResults(reply),
       }));
-      return { text, askedMs, replies: views, needed, answer };
+      return { digest, text, key, value, askedMs, answeredMs, replies: views, needed, answer };
     });
   }
 }

@@ -1,9 +1,11 @@
 /** Records what happened in a cluster, so that a picture of any moment can be drawn. */
 import type { FrameInFlight } from '../../sim/simulator/network.ts';
+import { CommitHistory } from './commits.ts';
 import type { MessageExplanation } from './explanation.ts';
-import type { Harm } from './harm-detector.ts';
+import { findHarms, type Harm } from './harms.ts';
+import { leadershipAfter, NO_LEADERSHIP, type Leadership } from './leadership.ts';
 import type { RuleViolation } from './violation-detector.ts';
-import { findLeaderView, type ClusterDiagramState, type NodeView } from './scene.ts';
+import type { ClusterDiagramState } from './scene.ts';
 
 export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
   readonly number: number;
@@ -19,9 +21,13 @@ export interface RecordedFrame extends Omit<FrameInFlight, 'frame'> {
 interface Moment {
   readonly atMs: number;
   readonly scene: ClusterDiagramState;
+  readonly leadership: Leadership;
 }
 
 export class ClusterRecording {
+  readonly commits: CommitHistory = new CommitHistory();
+  /** What ended a simulator seed. */
+  failure: (Harm & { readonly atMs: number }) | null = null;
   readonly #moments: Moment[] = [];
   readonly #flights: RecordedFrame[] = [];
   /** For each node and rule, the first frame with which that node violated that rule. */
@@ -29,9 +35,6 @@ export class ClusterRecording {
   /** The content of the last frame, by link and kind of message. */
   readonly #lastContent = new Map<string, string>();
   readonly #letters = new Map<string, Set<string>>();
-  readonly #harms: { readonly atMs: number; readonly harm: Harm }[] = [];
-  /** The first moment of each term in which the leader lied. */
-  readonly #lyingLeaders: { readonly atMs: number; readonly leader: NodeView }[] = [];
   #longestMs = 0;
 
   get flights(): readonly RecordedFrame[] {
@@ -86,29 +89,29 @@ export class ClusterRecording {
   }
 
   addMoment(atMs: number, scene: ClusterDiagramState): void {
+    const leadership = leadershipAfter(
+      this.#moments.at(-1)?.leadership ?? NO_LEADERSHIP,
+      scene,
+      atMs,
+    );
     if (this.#moments.at(-1)?.atMs === atMs) this.#moments.pop();
-    this.#moments.push({ atMs, scene });
-    const leader = findLeaderView(scene);
-    if (leader?.isLying === true && leader.term !== this.#lyingLeaders.at(-1)?.leader.term)
-      this.#lyingLeaders.push({ atMs, leader });
-  }
-
-  lastLyingLeaderAt(ms: number): NodeView | null {
-    return this.#lyingLeaders.findLast(({ atMs }) => atMs <= ms)?.leader ?? null;
-  }
-
-  /** `all` begins with the harms that were added before. */
-  addHarms(atMs: number, all: readonly Harm[]): void {
-    for (const harm of all.slice(this.#harms.length)) this.#harms.push({ atMs, harm });
+    this.#moments.push({ atMs, scene, leadership });
+    for (const node of scene.nodes) this.commits.addShown(atMs, node);
   }
 
   harmsAt(ms: number): readonly Harm[] {
-    return this.#harms.filter(({ atMs }) => atMs <= ms).map(({ harm }) => harm);
+    const { failure, commits } = this;
+    const harms = findHarms(this.sceneAt(ms), commits, ms);
+    return failure !== null && failure.atMs <= ms ? [...harms, failure] : harms;
+  }
+
+  momentAt(ms: number): Moment {
+    const index = lastUpTo(this.#moments, (moment) => moment.atMs <= ms);
+    return this.#moments[Math.max(0, index)] as Moment;
   }
 
   sceneAt(ms: number): ClusterDiagramState {
-    const index = lastUpTo(this.#moments, (moment) => moment.atMs <= ms);
-    return (this.#moments[Math.max(0, index)] as Moment).scene;
+    return this.momentAt(ms).scene;
   }
 
   /** The frames that were in flight at this time, in the order in which they were sent. */

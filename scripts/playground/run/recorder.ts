@@ -1,9 +1,11 @@
 /** Watches a simulated cluster, and records what a picture needs. */
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
+import { quorumSize } from '../../../src/consensus/model/quorum.ts';
+import { faultModelOf } from '../../../src/wire/protocol.ts';
 import type { SimNode } from '../../sim/simulator/node/node.ts';
 import type { CoreOfEitherProtocol } from '../../sim/simulator/protocol.ts';
 import type { SimCluster } from '../../sim/simulator/cluster.ts';
-import type { Harm } from './harm-detector.ts';
+import type { EntryDescription } from './entry-text.ts';
 import { explainFrame } from './message.ts';
 import { buildCoreView, LogView, type ConsensusCoreView } from './node-view.ts';
 import { ClusterRecording } from './record.ts';
@@ -17,8 +19,6 @@ export interface ClusterRecorderDeps {
   /** The names of the attacks that a node runs now. */
   readonly attacksOf: (node: NodeId) => readonly string[];
   readonly hasLied: (node: NodeId) => boolean;
-  /** All harm that was done up to this scene, the oldest first. */
-  readonly harms: (scene: ClusterDiagramState) => readonly Harm[];
   readonly links: () => Pick<ClusterDiagramState, 'cut' | 'slow'>;
 }
 
@@ -45,7 +45,7 @@ export class ClusterRecorder {
   readonly #world: SimCluster;
   readonly #deps: ClusterRecorderDeps;
   /** The descriptions of entries by their hashes. */
-  readonly #texts = new Map<string, string>();
+  readonly #texts = new Map<string, EntryDescription>();
   readonly #seen = new Map<NodeId, CachedNodeView>();
   #scene: ClusterDiagramState | null = null;
 
@@ -71,17 +71,19 @@ export class ClusterRecorder {
   capture(): void {
     const before = this.#scene;
     const scene = this.scene();
-    this.record.addHarms(this.#world.scheduler.nowMs, this.#deps.harms(scene));
     if (before !== null && isEqual(before, scene)) return;
     this.#scene = scene;
     this.record.addMoment(this.#world.scheduler.nowMs, scene);
   }
 
   scene(): ClusterDiagramState {
-    const { voters } = this.#world.history.configuration;
-    const nodes = this.#world.candidates.filter(({ id, up }) => up || voters.includes(id));
+    const { voters, members } = this.#world.history.configuration;
+    const nodes = this.#world.candidates.filter(
+      ({ id, up }) => up || members.some((one) => one.id === id),
+    );
     return {
       nodes: nodes.map((node) => this.#view(node, voters.includes(node.id))),
+      quorum: quorumSize(voters.length, faultModelOf(this.#world.plan.protocol)),
       clients: this.#deps.clients(),
       ...this.#deps.links(),
     };
@@ -89,11 +91,12 @@ export class ClusterRecorder {
 
   /** Returns the cached view of a node, unless the node took a step or an action affected it. */
   #view(node: SimNode, votes: boolean): NodeView {
-    const { id, up: isUp, steps, core } = node;
+    const { id, up: isUp, isHalted, steps, core } = node;
     const attacks = [...new Set(this.#deps.attacksOf(id))];
     const seen = this.#seen.get(id);
     const now = {
       isUp,
+      isHalted,
       votes,
       attacks,
       isLying: attacks.length > 0,

@@ -18,6 +18,7 @@ export interface LogEntryView {
   readonly name: string;
   /** A fingerprint of the entry's content. It tells apart entries that have the same `name`. */
   readonly content: string;
+  readonly requests: readonly { readonly digest: string; readonly text: string }[];
   readonly phase: EntryPhase;
 }
 
@@ -39,6 +40,8 @@ export interface ElectionTimerView {
 export interface NodeView {
   readonly id: NodeId;
   readonly isUp: boolean;
+  /** Whether it has stopped permanently, because others contradict what it has committed. */
+  readonly isHalted: boolean;
   /** Whether the node votes in the newest configuration. */
   readonly votes: boolean;
   readonly isLying: boolean;
@@ -63,8 +66,14 @@ export interface NodeReplyView {
 }
 
 export interface ClientRequestView {
+  readonly digest: string;
   readonly text: string;
+  readonly key: string;
+  /** Null for a read. */
+  readonly value: string | null;
   readonly askedMs: number;
+  /** Infinity while the client waits. */
+  readonly answeredMs: number;
   readonly replies: readonly NodeReplyView[];
   /** How many equal replies the client needs to accept them. */
   readonly needed: number;
@@ -81,6 +90,8 @@ export interface ClientView {
 export interface ClusterDiagramState {
   /** All nodes that are members or running. */
   readonly nodes: readonly NodeView[];
+  /** How many voters a leader needs. */
+  readonly quorum: number;
   readonly clients: readonly ClientView[];
   /** The links that are cut. Each is written as `n1-n2`, with the lower name first. */
   readonly cut: readonly string[];
@@ -93,12 +104,13 @@ export function findLeaderView({ nodes }: ClusterDiagramState): NodeView | null 
   return leaders.sort((a, b) => b.term - a.term)[0] ?? null;
 }
 
-/** The indexes at which two honest nodes have committed different entries. */
-export function findDivergedIndexes({ nodes }: ClusterDiagramState): readonly number[] {
+/** The indexes at which two of these nodes have committed different entries. */
+export function findDivergedIndexes({
+  nodes,
+}: Pick<ClusterDiagramState, 'nodes'>): readonly number[] {
   const contents = new Map<number, string>();
   const splits = new Set<number>();
-  for (const { log, hasLied } of nodes) {
-    if (hasLied) continue;
+  for (const { log } of nodes) {
     for (const { index, content, phase } of log) {
       if (phase !== 'committed') continue;
       const known = contents.get(index) ?? content;
@@ -107,6 +119,15 @@ export function findDivergedIndexes({ nodes }: ClusterDiagramState): readonly nu
     }
   }
   return [...splits].sort((a, b) => a - b);
+}
+
+export function haveHonestLogsDiverged({ nodes }: ClusterDiagramState): boolean {
+  return findDivergedIndexes({ nodes: nodes.filter(({ hasLied }) => !hasLied) }).length > 0;
+}
+
+/** The name of a link, with the lower node name first. */
+export function formatLinkName([a, b]: readonly [NodeId, NodeId]): string {
+  return a < b ? `${a}-${b}` : `${b}-${a}`;
 }
 
 export function hasCommittedEntry(node: NodeView | undefined, text: string): boolean {

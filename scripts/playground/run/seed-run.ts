@@ -37,8 +37,12 @@ export class RecordedSeedRun {
       begun.recorder = watch(world);
     }).catch((error: unknown) => {
       if (!(error instanceof SimFailure)) throw error;
-      const [text = ''] = error.broken.split('\n');
-      this.recorder.record.addHarms(this.nowMs, [{ name: `the check “${error.checker}”`, text }]);
+      const text = `${error.broken.split('\n')[0]}.`;
+      this.recorder.record.failure = {
+        atMs: this.nowMs,
+        name: `the check “${error.checker}”`,
+        text,
+      };
       return error;
     });
     this.protocol = fixed.protocol;
@@ -69,8 +73,6 @@ function watch(world: SimCluster): ClusterRecorder {
     clients: () => [],
     attacksOf: (node) => traitors.get(node) ?? [],
     hasLied: (node) => traitors.has(node),
-    // The seed's own checkers end it at the first harm.
-    harms: () => [],
     links: () => ({ cut: [], slow: [] }),
   });
 }
