@@ -2,6 +2,7 @@
 import { roleHasPrivilege } from '../../base/role.ts';
 import type { Consistency } from '../../client/api.ts';
 import { TangaroaError } from '../../client/errors.ts';
+import { kindShownBy } from '../../client/state-machine-kind.ts';
 import { EPOCH_PROBE_COMMAND } from '../../key-value/command.ts';
 import { CliError } from '../cli-error.ts';
 import { toCliErrorIfKnown } from '../known-error.ts';
@@ -23,7 +24,7 @@ export async function runsOwnMachine(
     return false;
   } catch (error) {
     if (!(error instanceof TangaroaError) || error.code === 'aborted') throw error;
-    return error.code === 'incompatible';
+    return kindShownBy(error) === 'custom';
   }
 }
 

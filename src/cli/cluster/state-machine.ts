@@ -1,14 +1,13 @@
 /** Refuses a command that is meant for another state machine than the cluster's, and names the right command. */
 import type { Invocation } from '../../base/hint.ts';
 import type { TangaroaClient } from '../../client/client.ts';
+import { kindShownBy, type StateMachineKind } from '../../client/state-machine-kind.ts';
 import type { NodeId } from '../../consensus/model/ids.ts';
 import { faultsTolerated } from '../../consensus/model/quorum.ts';
-import { TangaroaError, type TangaroaErrorCode } from '../../client/errors.ts';
+import { TangaroaError } from '../../client/errors.ts';
 import { EPOCH_PROBE_COMMAND } from '../../key-value/command.ts';
 import { CliError } from '../cli-error.ts';
 import type { ClusterFiles } from './files.ts';
-
-export type StateMachineKind = 'key-value' | 'custom';
 
 /** The part of a `CliSession` that the check needs. */
 interface ProbedCluster extends Invocation {
@@ -19,13 +18,6 @@ interface ProbedCluster extends Invocation {
 
 /** Without an answer, the command goes ahead. It reports an outage itself, and nodes refuse what they cannot execute. */
 const PROBE_TIMEOUT_MS = 1_000;
-
-/** The errors of the probe that show a state machine. */
-const KIND_BY_ERROR: Readonly<Partial<Record<TangaroaErrorCode, StateMachineKind>>> = {
-  incompatible: 'custom',
-  forbidden: 'key-value',
-  sealed: 'key-value',
-};
 
 /** Returns null if the node gives no answer. */
 async function askNode(
@@ -39,7 +31,7 @@ async function askNode(
     return 'key-value';
   } catch (error) {
     if (!(error instanceof TangaroaError)) throw error;
-    return KIND_BY_ERROR[error.code] ?? null;
+    return kindShownBy(error);
   }
 }
 
