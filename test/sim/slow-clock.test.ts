@@ -18,7 +18,7 @@ async function open() {
   const put = (key: string, ttlMs: number) =>
     result(client.put(key, 'x', { ttlMs, timeoutMs: 90_000 }));
   const has = async (key: string) => (await result(client.get(key))).value !== null;
-  return { cluster, client, put, has, nodes: cluster.world.nodes };
+  return { cluster, client, result, put, has, nodes: cluster.world.nodes };
 }
 
 test('N2: values expire under a leader whose clock is an hour behind', async () => {
@@ -106,5 +106,25 @@ test("C18: a feed backs off while the leader's clock has not reached an expiry",
   expect(seen).toEqual(['put', 'expire']);
   const after = await put('other', 1_000);
   expect(Number(after.index - before.index) - 1).toBeLessThanOrEqual(4);
+  await feed.return?.();
+});
+
+test('C18: a feed does not back off while its entries delete the expired values of other ranges', async () => {
+  const { cluster, client, result, put } = await open();
+  await put('first', 3_000);
+  const { expiresAtMs = 0 } = await result(client.get('first'));
+  const puts = (batch: number) =>
+    Array.from(
+      { length: 128 },
+      (_, at) => ({ type: 'put', key: `other/${batch}/${at}`, value: '', expiresAtMs }) as const,
+    );
+  // Three entries cannot delete all of these, and the value of the feed comes last.
+  const batches = Array.from({ length: 25 }, (_, at) => client.transaction({ then: puts(at) }));
+  await result(Promise.all([...batches, client.put('session', 'x', { expiresAtMs })]));
+  const feed = client.changes({ prefix: 's' });
+  await result(feed.next());
+  const beganMs = cluster.nowMs;
+  expect(await result(feed.next())).toMatchObject({ value: { changes: [{ type: 'expire' }] } });
+  expect(cluster.nowMs - beganMs).toBeLessThan(5_000);
   await feed.return?.();
 });

@@ -79,7 +79,9 @@ export class ChangesPoller {
         return this.#batch(answer, [], index, false);
       // X3: only an entry deletes what has expired.
       const needsEntry = answer.isDue && bytesMax > 0 && answer.changes.length === 0;
-      if (futileBefore !== null) this.#backOff(needsEntry ? futileBefore + 1 : 0);
+      // An entry with a backlog has deleted as many records as it may, if only of other ranges.
+      const wasFutile = needsEntry && !answer.backlogs.some((each) => each.index >= (since ?? 0));
+      if (futileBefore !== null) this.#backOff(wasFutile ? futileBefore + 1 : 0);
       futileBefore = null;
       const overdueMs = this.#engine.clock.monotonicMs() - this.#nextEntryMs;
       if (needsEntry && since === null && overdueMs >= 0) {
