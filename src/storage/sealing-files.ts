@@ -216,7 +216,7 @@ export function openSealer(location: string, changes?: SealingFileChanges): Seal
 /**
  * Returns a function for the keys that `readSealingKeyFiles` finds. It also picks up keys that are added while the
  * process runs. It never forgets a key, because deleting a key's file must not make the process write values unsealed.
- * With `changes`, it reads the files only after a change.
+ * With `changes`, it reads the files only after a change, or while one is unusable.
  *
  * @throws KeyFileError
  */
@@ -231,7 +231,9 @@ export function watchSealingKeyFiles(
   let nextMs = performance.now() + SEALING_RELOAD_MS;
   return () => {
     const latest = changes?.version;
-    if (latest === undefined ? performance.now() < nextMs : latest === version) return states;
+    // An error such as EMFILE can end without a change.
+    const isTimed = latest === undefined || states.some(({ fault }) => fault !== undefined);
+    if (latest === version && !(isTimed && performance.now() >= nextMs)) return states;
     version = latest;
     const files = folders.flatMap(readFolder);
     for (const file of files) if ('keys' in file) known.set(contentOf(file), file);

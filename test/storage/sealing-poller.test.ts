@@ -40,3 +40,22 @@ test('a key that arrives while the program blocks the timer seals its next value
   vi.advanceTimersByTime(1_000);
   expect(keyId()).toBe(keys[0]?.id);
 });
+
+test('a node reads a file again after an error that leaves it unchanged', async () => {
+  const changes = { version: 0 };
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const sealer = openSealer(directory, changes);
+  const { keys } = await createSealingKeyFile(directory, 'acme/');
+  changes.version++;
+  const opens = vi.spyOn(fs, 'openSync').mockImplementationOnce(() => {
+    throw Object.assign(new Error('too many open files'), { code: 'EMFILE' });
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => (opens.mockRestore(), syncBuiltinESMExports()));
+  const seal = () => sealer.seal(utf8('acme/a'), utf8('secret'));
+  expect(seal).toThrow('cannot be sealed');
+  vi.advanceTimersByTime(1_000);
+  expect(seal).not.toThrow();
+  expect(sealer.keyFor(utf8('acme/a'))?.id).toBe(keys[0]?.id);
+});
