@@ -2,11 +2,11 @@
  * The size of a node's files, for operators. It is measured periodically instead of on request, because there may be
  * thousands of files.
  */
-import { readdir, stat } from 'node:fs/promises';
+import { readdir, stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
+import { minOf } from '../base/collections.ts';
 import type { Clock } from '../replica/ports.ts';
 import type { DiskUsage } from '../wire/report.ts';
-import type { NodeStorage } from './node-storage.ts';
 
 const INTERVAL_MS = 10_000;
 const MIB = 1_048_576;
@@ -14,6 +14,12 @@ const MIB = 1_048_576;
 /** The free space for writing a database of this size again, with room for its journals and compactions. */
 export function spaceToRewrite(bytes: number): number {
   return 1.25 * bytes + 32 * MIB;
+}
+
+/** The free space on the fullest of the disks of these folders. */
+export async function freeBytes(...folders: readonly string[]): Promise<number> {
+  const disks = await Promise.all(folders.map((folder) => statfs(folder)));
+  return minOf(disks.map(({ bavail, bsize }) => bavail * bsize));
 }
 
 export function formatMebibytes(bytes: number): string {
@@ -42,7 +48,7 @@ export class DiskUsageMonitor {
   readonly stop: () => void;
   #isMeasuring = false;
 
-  constructor(data: Pick<NodeStorage, 'measureDisk'>, clock: Pick<Clock, 'every'>) {
+  constructor(data: { measureDisk(): Promise<DiskUsage | null> }, clock: Pick<Clock, 'every'>) {
     const measure = async (): Promise<void> => {
       if (this.#isMeasuring) return;
       this.#isMeasuring = true;

@@ -8,8 +8,11 @@ export interface DatabaseScanRange extends DatabaseKeyRange {
   readonly reverse?: boolean;
 }
 
-export interface LogDatabase {
+export interface LogReader {
   iterator(range: DatabaseScanRange): DatabaseIterator;
+}
+
+export interface LogDatabase extends LogReader {
   clear(range: DatabaseKeyRange): Promise<void>;
   /** Frees the space of deleted pairs now, instead of at LevelDB's next compaction. */
   compactRange?(start: Uint8Array, end: Uint8Array): Promise<void>;
@@ -50,7 +53,7 @@ export async function readLogValue(
 }
 
 export async function* scanLogRange(
-  database: LogDatabase,
+  database: LogReader,
   range: DatabaseScanRange,
 ): AsyncGenerator<readonly [key: Uint8Array, value: Uint8Array], void, undefined> {
   for await (const pairs of batchesOf(database.iterator(range), SCAN_BATCH_ROWS))

@@ -1,5 +1,5 @@
 /**
- * Reads entries from the log's database. Entries of different branches may have the same index, and are called
+ * Reads and frees entries in the log's database. Entries of different branches may have the same index, and are called
  * siblings.
  */
 import { parentPosition, type HashedHeader } from '../consensus/model/entry.ts';
@@ -8,9 +8,14 @@ import type { DecodeResult } from '../base/binary.ts';
 import type { Hash, LogIndex } from '../consensus/model/ids.ts';
 import type { Position } from '../consensus/model/position.ts';
 import type { AncestorHeaders } from '../replica/ports.ts';
-import { scanLogRange, type LogDatabase, type DatabaseScanRange } from './log-database.ts';
+import {
+  scanLogRange,
+  type LogDatabase,
+  type LogReader,
+  type DatabaseScanRange,
+} from './log-database.ts';
 import { LostEntriesError } from './log-errors.ts';
-import { entryKeyRange, positionOfKey } from './log-records.ts';
+import { entryKeyRange, logIndexOfKey, positionOfKey } from './log-records.ts';
 
 export interface StoredEntry<T extends HashedHeader> {
   readonly position: Position;
@@ -23,7 +28,7 @@ export interface StoredEntry<T extends HashedHeader> {
 export type EntryDecoder<T extends HashedHeader> = (record: Uint8Array) => DecodeResult<T>;
 
 export async function* scanEntries<T extends HashedHeader>(
-  database: LogDatabase,
+  database: LogReader,
   range: DatabaseScanRange,
   decode: EntryDecoder<T>,
 ): AsyncGenerator<StoredEntry<T>, void, undefined> {
@@ -77,7 +82,7 @@ export interface ChainReadBounds {
  * @throws LostEntriesError
  */
 export async function readEntryChain<T extends HashedHeader>(
-  database: LogDatabase,
+  database: LogReader,
   { from, to, countMax, bytesMax }: ChainReadBounds,
   decode: EntryDecoder<T>,
 ): Promise<readonly T[]> {
@@ -122,4 +127,63 @@ export async function readAncestorHeaders(
     if (bytes >= bytesMax) break;
   }
   return { headers, bytes };
+}
+
+/** Yields `top` and its ancestors, and ends at the first one that is missing or damaged. */
+export async function* descendEntryChain<T extends HashedHeader>(
+  database: LogReader,
+  top: Position,
+  decode: EntryDecoder<T>,
+): AsyncGenerator<T, void, undefined> {
+  let next = top;
+  const range = { ...entryKeyRange(0, top.index), reverse: true };
+  for await (const { position, entry } of scanEntries(database, range, decode)) {
+    if (position.index < next.index) return;
+    if (entry?.hash !== next.hash) continue;
+    yield entry;
+    next = parentPosition(entry.header);
+  }
+}
+
+/** The lowest index up to `to` at which an entry is still stored, or null. */
+export async function firstStoredIndex(database: LogDatabase, to: number): Promise<number | null> {
+  for await (const [key] of scanLogRange(database, entryKeyRange(0, to))) return logIndexOfKey(key);
+  return null;
+}
+
+/** How many bytes of tables the entries from `from` up to `to` take. */
+export async function entryBytes(database: LogDatabase, from: number, to: number): Promise<number> {
+  const { gte, lt } = entryKeyRange(from, to);
+  return (await database.approximateSize?.(gte, lt)) ?? 0;
+}
+
+/**
+ * The most bytes of the log that one LevelDB compaction frees: about thirty tables. Smaller steps would cost more,
+ * because each compaction also rewrites a few megabytes.
+ */
+export const LOG_COMPACTION_BYTES_MAX = 67_108_864;
+
+/**
+ * Deletes all entries up to `to`, and frees their space. The first one is looked up, because after a crash there may be
+ * entries that an earlier call should have deleted.
+ */
+export async function freeEntries(database: LogDatabase, to: number): Promise<void> {
+  const first = await firstStoredIndex(database, to);
+  if (first !== null) await freeRange(database, first, to);
+}
+
+/**
+ * A large range is freed in pieces, because LevelDB memory-maps every table that it searches, and blocks all writes
+ * while it deletes the tables of one compaction.
+ */
+async function freeRange(database: LogDatabase, from: number, to: number): Promise<void> {
+  if ((await entryBytes(database, from, to)) > LOG_COMPACTION_BYTES_MAX && from < to) {
+    const middle = Math.floor((from + to) / 2);
+    await freeRange(database, from, middle);
+    await freeRange(database, middle + 1, to);
+    return;
+  }
+  const { gte, lt } = entryKeyRange(from, to);
+  await database.clear({ gte, lt });
+  await database.compactRange?.(gte, lt);
 }

@@ -63,6 +63,10 @@ export interface DatabaseFiles extends DataFiles {
   readonly names: readonly string[];
 }
 
+export function numberedFileName(number: number, extension: 'ldb' | 'log'): string {
+  return `${String(number).padStart(6, '0')}.${extension}`;
+}
+
 export async function listDatabaseFiles(path: string): Promise<DatabaseFiles> {
   const all = await readdir(path);
   const names = all.filter((name) => NUMBERED_NAME.test(name) || OTHER_NAMES.includes(name));

@@ -36,6 +36,11 @@ interface ManifestEdit {
   readonly journal: number | null;
 }
 
+/** The name in the file `CURRENT`; null if that file is damaged. */
+export function currentManifestName(current: Buffer): string | null {
+  return /^(MANIFEST-\d+)\n$/u.exec(String(current))?.[1] ?? null;
+}
+
 /** Returns null if the manifest is damaged. */
 export function readManifest(file: Buffer): LevelDbManifest | null {
   const { writes, isTorn } = readWrites(file);
