@@ -4,7 +4,7 @@
  * files there.
  */
 import type { Stats } from 'node:fs';
-import { lstat, readdir } from 'node:fs/promises';
+import { lstat, readdir, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   STATE_MACHINE_NAME_FILE,
@@ -40,14 +40,21 @@ const DATABASE_FOLDERS = ['log', 'state'].flatMap((part) =>
 const FOLDERS = [...DATABASE_FOLDERS, SNAPSHOTS_DIRECTORY, BACKUP_LOCK_DIRECTORY];
 
 /**
- * Checks the type and size of every file that a command may open in `directory`.
+ * Checks the type and size of every file that a command may open in `directory`. With `followsFolders`, its folders
+ * may be symbolic links.
  *
  * @throws BackupError `unreadable`; DiskError
  */
-export async function requireRegularFiles(directory: string): Promise<void> {
+export async function requireRegularFiles(
+  directory: string,
+  { followsFolders = false }: { readonly followsFolders?: boolean } = {},
+): Promise<void> {
   for (const name of SMALL_FILES) await checkFile(join(directory, name), SMALL_BYTES_MAX);
   await checkFile(join(directory, EPOCHS_FILE), Infinity);
-  for (const name of FOLDERS) await checkFolder(join(directory, name));
+  for (const name of FOLDERS) {
+    const path = join(directory, name);
+    await checkFolder(followsFolders ? await realpath(path).catch(() => path) : path);
+  }
 }
 
 /**

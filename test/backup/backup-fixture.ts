@@ -31,9 +31,12 @@ export class BackupFixture implements AsyncDisposable {
   readonly #clients: TangaroaClient[] = [];
 
   /** Creates the fixture, with a cluster in the directory `old`. */
-  static async make(size: number = NODE_NAMES.length): Promise<BackupFixture> {
+  static async make(
+    size: number = NODE_NAMES.length,
+    flags: readonly string[] = [],
+  ): Promise<BackupFixture> {
     const stage = new BackupFixture();
-    await stage.do('init', stage.path('old'), ...(await freeAddressFlags(size)));
+    await stage.do('init', stage.path('old'), ...(await freeAddressFlags(size)), ...flags);
     return stage;
   }
 
