@@ -165,5 +165,5 @@ test("W1, W15: a reader's server denies writes as etcd does, and logs the remedy
   expect(await stage.call('LeaseGrant', { TTL: 60 })).toMatchObject(DENIED);
   expect(await stage.call('DeleteRange', { key: 'a' })).toMatchObject(DENIED);
   expect(await stage.call('Compact', { revision: 2 })).toMatchObject(DENIED);
-  expect(stage.logged).toEqual([expect.stringContaining('tangaroa client role n2 writer:')]);
+  expect(stage.logged).toEqual([expect.stringContaining('tangaroa client role n2 reader,writer:')]);
 });
