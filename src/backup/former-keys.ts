@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { formatList } from '../base/text.ts';
+import type { Configuration } from '../consensus/model/configuration.ts';
 import { checkpointOf, positionOf, type Entry } from '../consensus/model/entry.ts';
 import type { EntryHeader } from '../consensus/model/header.ts';
 import type { Epoch, NodeId } from '../consensus/model/ids.ts';
@@ -74,6 +75,8 @@ export function prefixOfTail(
 }
 
 export interface FormerKeysReport {
+  /** The newest configuration that the source or the operator's directory proves. */
+  readonly newest: Configuration;
   /** The signers whose keys the newest known epoch does not list. */
   readonly replaced: readonly NodeId[];
   readonly warnings: readonly string[];
@@ -172,5 +175,5 @@ export async function checkFormerKeys(
   const replaced = new Set(
     prefixes.flatMap((prefix) => newest.replacedSince(prefix.epoch, prefix.signers)),
   );
-  return { replaced: [...replaced], warnings: [...warnings] };
+  return { newest: newest.configuration, replaced: [...replaced], warnings: [...warnings] };
 }

@@ -45,8 +45,8 @@ export async function checkBackupMatchesCluster(
   const unconfirmed = await compareGenesis(cli, path, source.genesis, mayBeLost);
   const isCompared = unconfirmed.length === 0;
   const directory = dirname(await findGenesisFile(cli.flags.cluster, cli.cwd));
-  const { replaced, warnings } = await checkFormerKeys(source, isCompared ? directory : null);
-  return { isCompared, replaced, warnings: [...unconfirmed, ...warnings] };
+  const report = await checkFormerKeys(source, isCompared ? directory : null);
+  return { ...report, isCompared, warnings: [...unconfirmed, ...report.warnings] };
 }
 
 async function compareGenesis(
