@@ -1,4 +1,5 @@
 /** B7: a private copy of the log of a node that may run, with the proof of its end. */
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parentPosition, type Entry } from '../../consensus/model/entry.ts';
 import type { EntryHeader } from '../../consensus/model/header.ts';
@@ -111,6 +112,11 @@ export class LogCopy implements AsyncDisposable {
       from += entries.length;
     }
     yield this.proven.chain.tail;
+  }
+
+  async delete(): Promise<void> {
+    await this.#database.close();
+    await rm(this.#path, { recursive: true });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,7 @@
 /** B7: the temporary directory of a replay. A node may run beside it, so it must fill neither its disk nor its memory. */
 import { access, constants, mkdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { sleep } from '../../platform/clock.ts';
 import { removeStaleTemporaries, temporaryFileName } from '../../platform/make-directory.ts';
 import { SNAPSHOTS_DIRECTORY } from '../../storage/data-directory.ts';
 import { DiskError, rethrowAt } from '../../storage/disk-error.ts';
@@ -17,6 +18,7 @@ import {
 
 /** The type of tmpfs in statfs(2). */
 const MEMORY_FILE_SYSTEM = 0x01_02_19_94;
+const WATCH_EVERY_MS = 100;
 
 export class ScratchDirectory implements AsyncDisposable {
   readonly path: string;
@@ -74,6 +76,16 @@ export class ScratchDirectory implements AsyncDisposable {
     if (await this.fits(bytes)) return;
     const reason = `has too little free space for the temporary files of this command, which leaves ${formatMebibytes(this.#floorBytes)} to other programs. Set TMPDIR to a directory on a larger disk`;
     throw new DiskError('disk-full', dirname(this.path), reason);
+  }
+
+  /**
+   * Waits for `work`, and checks the free space meanwhile. Hard links keep the tables that the node deletes, so even a
+   * command that writes nothing takes ever more space. @throws as `require` does
+   */
+  async watch(work: Promise<void>): Promise<void> {
+    const isDone = work.then(() => true);
+    while (!(await Promise.race([isDone, sleep(WATCH_EVERY_MS, false, { ref: false })])))
+      await this.require(0);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
