@@ -383,9 +383,9 @@ test('a change that names a key which its node has discarded is shown as waiting
 test('the table has every command that changes something', async () => {
   const readers = `doctor,status,why,explain,member list,client list,change show,evidence list,evidence show,\
 evidence verify,evidence watch,receipt verify,get,scan,read,export,watch,audit,keys show,keys check,cert issue,completion`;
-  // Servers have their tests in test/cluster. An increment,propose, transaction or lock is meant to apply each time (C2 covers
+  // Servers have their tests in test/cluster. An increment, transaction, proposal or lock is meant to apply each time (C2 covers
   // retries), and `evidence export` only creates a file that must not exist.
-  const others = 'dev,start,gateway,increment,txn,lock,evidence export';
+  const others = 'dev,start,gateway,increment,propose,txn,lock,evidence export';
   const namesOf = ({ commands }: Command): string[] =>
     commands.flatMap((each) =>
       each.commands.length === 0

@@ -337,7 +337,7 @@ describe.for(KINDS)('%s', ([kind, flags, features]) => {
     const where = 'operations#Stop or move a node';
     await site.follow('operations', '--election-timeout');
     await site.follow('operations', '--capacity');
-    await site.follow('sharing', '--limit');
+    await site.follow('sharing#What each party may store', '--limit');
     await site.follow(where, 'leader transfer');
     await site.follow(where, 'systemctl stop', 4);
     await operator.typeOn(4, 'ip address flush dev eth0 && ip address add 10.0.1.4/16 dev eth0');
