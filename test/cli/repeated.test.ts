@@ -382,7 +382,7 @@ test('a change that names a key which its node has discarded is shown as waiting
 
 test('the table has every command that changes something', async () => {
   const readers = `doctor,status,why,explain,member list,client list,change show,evidence list,evidence show,\
-evidence verify,evidence watch,receipt verify,get,scan,read,export,watch,audit,keys show,keys check,cert issue,completion`;
+evidence verify,evidence watch,receipt verify,get,history,scan,read,export,watch,audit,keys show,keys check,cert issue,completion`;
   // Servers have their tests in test/cluster. An increment, transaction, proposal or lock is meant to apply each time (C2 covers
   // retries), and `evidence export` only creates a file that must not exist.
   const others = 'dev,start,gateway,increment,propose,txn,lock,evidence export';
