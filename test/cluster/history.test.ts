@@ -195,11 +195,17 @@ test(
     await start().ready;
     for (const value of ['1', '2', '3']) {
       await backUp();
-      await cluster.run(['put', 'a', value]);
+      await using client = await cluster.client('writer');
+      const before = (await snapshotsOf(client, 'node1'))?.logFrom;
+      await client.put('a', value);
+      await until(async () => (await snapshotsOf(client, 'node1'))?.logFrom !== before);
     }
+    const history = async () => parse(await cluster.run(['history', 'a', '--json']));
+    // The node frees the entries after it has moved the base.
+    await expect.poll(async () => (await history()).values, PATIENT).toEqual(['2', '3']);
     await cluster.end('SIGTERM');
     cpSync(directory, at('saved'), { recursive: true });
-    const { after: saved } = parse(await cluster.run(['history', 'a', '--json']));
+    const { after: saved } = await history();
     onTestFinished(() => void vi.unstubAllEnvs());
     let kills = 0;
     for (let isKilled = true; isKilled; kills++) {
@@ -230,8 +236,7 @@ test(
       await using restarted = await cluster.client('writer');
       await restarted.put('a', '5');
       await cluster.end('SIGTERM');
-      const { values } = parse(await cluster.run(['history', 'a', '--json']));
-      expect(values.join('')).toMatch(/^2?34?5$/u);
+      expect((await history()).values.join('')).toMatch(/^2?34?5$/u);
     }
     expect(kills).toBeGreaterThan(10);
   },

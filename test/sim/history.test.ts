@@ -65,24 +65,28 @@ async function compare(entries: readonly Entry[]) {
       epochs.configurationOf(entry.header.epoch),
     );
     const values = new Map<string, ExpiringValue | null>(model.cells);
-    const expected: string[] = [];
-    for (const request of requests) {
-      const commands = request.commands
-        .map(decodeCommand)
-        .map((one) => (one.ok ? one.value : null));
-      model.applyEntry([], [], index, timestamp);
-      const present = new Set(model.cells.keys());
-      const [outcome] = model.applyEntry([{ ...request, commands }], [], index, timestamp);
-      if (outcome!.index > 0 && outcome!.index < index) seen.repeats++;
+    model.applyEntry([], [], index, timestamp);
+    const present = new Set(model.cells.keys());
+    // The model reads the commands of a request just before it runs them, which shows where its writes begin.
+    const firstWrites: number[] = [];
+    const decoded = requests.map((request, at) => ({
+      ...request,
+      get commands() {
+        firstWrites[at] = model.written.length;
+        return request.commands
+          .map((bytes) => decodeCommand(bytes))
+          .map((one) => (one.ok ? one.value : null));
+      },
+    }));
+    const outcomes = model.applyEntry(decoded, forgotten, index, timestamp);
+    seen.repeats += outcomes.filter((outcome) => outcome.index > 0 && outcome.index < index).length;
+    const expected = model.written.flatMap(([key, cell], at) => {
       // The model also lists the deletion of a key that does not exist, which changes nothing.
-      for (const [key, cell] of model.written) {
-        if (cell !== null || present.has(key))
-          expected.push(`${request.client} ${key} ${text(cell)}`);
-        if (cell === null) present.delete(key);
-        else present.add(key);
-      }
-    }
-    model.applyEntry([], forgotten, index, timestamp);
+      if (cell === null && !present.delete(key)) return [];
+      if (cell !== null) present.add(key);
+      const { client } = requests[firstWrites.findLastIndex((first) => first <= at)]!;
+      return [`${client} ${key} ${text(cell)}`];
+    });
     const changes = await replay.apply(entry, ALL);
     for (const { key, before, after } of changes) {
       expect(text(before)).toBe(text(values.get(toHex(key))));
