@@ -32,6 +32,7 @@ export interface FakeEnvironmentOptions {
   readonly isTerminal?: boolean;
   readonly openClient?: typeof openCommandClient;
   readonly program?: string;
+  readonly stop?: AbortSignal;
 }
 
 /** A stream of these chunks. */
@@ -56,7 +57,7 @@ export function fakeEnvironment(options: FakeEnvironmentOptions) {
     stdinIsTerminal: false,
     out,
     err,
-    stop: new AbortController().signal,
+    stop: options.stop ?? new AbortController().signal,
     divertSignals: () => ({ [Symbol.dispose]: () => undefined }),
     serve: (work) => work(),
     onExit: (callback) => void exits.push(callback),
