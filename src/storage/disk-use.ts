@@ -2,9 +2,10 @@
  * The size of a node's files, for operators. It is measured periodically instead of on request, because there may be
  * thousands of files.
  */
-import { readdir, stat, statfs } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { minOf } from '../base/collections.ts';
+import { freeBytes } from '../platform/make-directory.ts';
 import type { Clock } from '../replica/ports.ts';
 import type { DiskUsage } from '../wire/report.ts';
 
@@ -17,9 +18,8 @@ export function spaceToRewrite(bytes: number): number {
 }
 
 /** The free space on the fullest of the disks of these folders. */
-export async function freeBytes(...folders: readonly string[]): Promise<number> {
-  const disks = await Promise.all(folders.map((folder) => statfs(folder)));
-  return minOf(disks.map(({ bavail, bsize }) => bavail * bsize));
+export async function leastFreeBytes(folders: readonly string[]): Promise<number> {
+  return minOf(await Promise.all(folders.map(freeBytes)));
 }
 
 export function formatMebibytes(bytes: number): string {

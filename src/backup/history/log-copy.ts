@@ -152,7 +152,7 @@ export async function requireNodeLog(path: string): Promise<void> {
     throw new BackupError(
       'unreadable',
       path,
-      "has no folder 'log': name the directory of a node that has run, or a copy of its log",
+      `${(await exists(path)) ? "has no folder 'log'" : 'does not exist'}: name the directory of a node that has run, or a copy of its log`,
     );
   // An operator may have moved the folders of a node to other disks. A copy from another party has no key.
   await requireRegularFiles(path, { followsFolders: await exists(join(path, NODE_KEY_FILE)) });
