@@ -69,7 +69,7 @@ export function diagnoseSlowLeaderClock(
   const slowMs = highestConfirmedValue(view, ({ clockMs }) => clockMs - own.clockMs);
   return {
     code: 'slow-clock',
-    text: `values may expire late: ${leader} leads, its clock is ${formatAge(slowMs)} behind those of ${formatList(later)}, and no quorum corrects it. The log's time is ${formatAge(behindMs)} behind; correct the clocks that are wrong`,
+    text: `values may expire late: ${leader} leads, its clock is behind those of ${formatList(later)}, and no quorum corrects it. The log's time is ${formatAge(behindMs)} behind; correct the clocks that are wrong`,
     detail: { node: leader, slowMs, behindMs },
   };
 }

@@ -34,7 +34,7 @@ test("N2: a slow leader is named if it holds the log's time back", () => {
   const idle = (aheadMs: readonly number[], logAheadMs = -60_000) =>
     diagnoseSlowLeaderClock(viewWith(aheadMs, logAheadMs), viewWith(aheadMs, logAheadMs));
   expect(idle([-3_600_000, 0, 0])?.text).toMatch(
-    /node1 leads, its clock is .* behind those of node2 and node3/u,
+    /node1 leads, its clock is behind those of node2 and node3/u,
   );
   expect(idle([-3_600_000, 0, 0], -1_000)).toBeNull();
   expect(idle([0, -3_600_000, 0])).toBeNull();
