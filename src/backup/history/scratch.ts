@@ -2,15 +2,14 @@
 import { access, constants, mkdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../platform/clock.ts';
-import { removeStaleTemporaries, temporaryFileName } from '../../platform/make-directory.ts';
+import {
+  freeBytes,
+  removeStaleTemporaries,
+  temporaryFileName,
+} from '../../platform/make-directory.ts';
 import { SNAPSHOTS_DIRECTORY } from '../../storage/data-directory.ts';
 import { DiskError, rethrowAt } from '../../storage/disk-error.ts';
-import {
-  directorySize,
-  formatMebibytes,
-  freeBytes,
-  spaceToRewrite,
-} from '../../storage/disk-use.ts';
+import { directorySize, formatMebibytes, spaceToRewrite } from '../../storage/disk-use.ts';
 import {
   DEFAULT_HISTORY_LIMITS,
   HISTORY_SHARE_OF_FREE_SPACE,
