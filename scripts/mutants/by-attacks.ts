@@ -213,7 +213,7 @@ const CLIENTS: readonly AttackPair[] = [
     attack,
     mutant: ONE_FEED_ANSWER_TRUSTED,
     harm: FALSE_ANSWER,
-    guarantees: ['A feed yields every change'],
+    guarantees: ['A change feed yields every change'],
   })),
   {
     attack: 'false-history-loss',
@@ -227,7 +227,7 @@ const CLIENTS: readonly AttackPair[] = [
       ],
     ),
     harm: /false answers \(a (?:feed|scan): the error history-lost/u,
-    guarantees: ['A feed yields every change'],
+    guarantees: ['A change feed yields every change'],
   },
   {
     attack: 'swapped-answers',

@@ -2,7 +2,7 @@ import { closeSync, openSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FileWriteCounter } from '../../src/storage/write-counter.ts';
+import { FileWriteCounter, readWriteCounter } from '../../src/storage/write-counter.ts';
 import { memory, useTempDirectory, LOG_OPTIONS, termRecord, openWhole } from './fixtures.ts';
 
 let parent: string;
@@ -23,9 +23,11 @@ test('D1: a write counter can be read again', async () => {
   const mark = new FileWriteCounter(path);
   for (const writes of [1, 2, 1_000, Number.MAX_SAFE_INTEGER]) {
     await mark.advance(writes);
-    await expect.poll(opened, { interval: 1 }).toBe(writes);
+    // A second counter would reset a file that still says 0, and so could overwrite the pending write.
+    await expect.poll(() => readWriteCounter(path), { interval: 1 }).toBe(writes);
   }
   await mark.close();
+  expect(await opened()).toBe(Number.MAX_SAFE_INTEGER);
 });
 
 test('D1: a damaged write counter counts as missing, and never as a sign of missing writes', async () => {
