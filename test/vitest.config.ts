@@ -37,8 +37,6 @@ export default defineConfig(({ mode }) => ({
     teardownTimeout: 10_000,
     // A third worker keeps two cores busy while tests wait for disks and timers. The parts of the check choose their own.
     maxWorkers: mode === 'long' ? 2 : 3,
-    // The standard WebSocket, which Node.js has without this option from version 22 on.
-    execArgv: ['--experimental-websocket'],
     // Test files share a worker with its loaded modules, because no module keeps state, and a new worker needs half a
     // second to start.
     isolate: false,

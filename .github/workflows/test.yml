@@ -12,13 +12,9 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 75
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 22, 24, 26]
     # .ci/run installs Debian's Chromium. Ubuntu offers only a snap.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # Tests kill parent processes, so process 1 must reap the orphans.
       options: --init
     steps:

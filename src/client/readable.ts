@@ -27,7 +27,7 @@ export function valueAsJsonField(value: Value): Json {
     : bytesAsJsonField('value', value);
 }
 
-/** The fields of a key and its value, and then `more`. On Node 20, a literal with spreads would take ten times as long. */
+/** The fields of a key and its value, and then `more`. A literal with spreads would be slower. */
 export function itemAsJson<More extends object>(
   key: Uint8Array,
   value: Value,

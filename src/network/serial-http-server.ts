@@ -1,6 +1,6 @@
 /**
  * L2: an HTTP/1 server that begins a request only when the connection has taken the previous answer. Node's own server
- * begins all pipelined requests at once and buffers their answers, and Node 20 never closes these if the connection ends.
+ * begins all pipelined requests at once and buffers their answers.
  */
 import {
   createServer,

@@ -1,7 +1,7 @@
 /** One damage to each kind of record and file of a stopped node, as disks and careless copies cause them. */
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { classicLevel } from '../storage/fixtures.ts';
 
 const SECTOR_BYTES = 512;

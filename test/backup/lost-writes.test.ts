@@ -9,7 +9,7 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import process from 'node:process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { restore } from '../../src/library/on-demand.ts';
 import { BLOCKS } from '../docs/blocks.ts';
@@ -161,7 +161,7 @@ test(
   async () => {
     const counts = new Map<string, number>();
     const count = (name: string): void => void counts.set(name, (counts.get(name) ?? 0) + 1);
-    const property = fc.asyncProperty(
+    const property = fc.property(
       HISTORY,
       fc.tuple(...DAMAGE_TO_EACH_KIND),
       async (history, damages) => {

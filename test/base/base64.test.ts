@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromBase64, toBase64 } from '../../src/base/base64.ts';
 
-test('base64 texts are the same as those of Node.js', () => {
-  fc.assert(
+test('base64 texts are the same as those of Node.js', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       const text = toBase64(bytes);
       expect(text).toBe(Buffer.from(bytes).toString('base64'));
@@ -12,12 +12,12 @@ test('base64 texts are the same as those of Node.js', () => {
   );
 });
 
-test('only the canonical text of some bytes is accepted', () => {
+test('only the canonical text of some bytes is accepted', async () => {
   const texts = fc.oneof(
     fc.string({ maxLength: 12 }),
     fc.string({ unit: fc.constantFrom(...'ABab09+/='), maxLength: 12 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const bytes = fromBase64(text);
       const isCanonical = Buffer.from(text, 'base64').toString('base64') === text;

@@ -1,5 +1,5 @@
 /** Tests numbers at the limits of their layouts, and the shared buffer for bytes that are only read once. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decode, ByteReader, DecodeError } from '../../src/base/binary.ts';
 import { WRITER_BUFFER_BYTES_MAX, ByteWriter } from '../../src/base/writer.ts';
@@ -19,13 +19,13 @@ describe('numbers', () => {
       fc.integer({ min: 0, max }),
     );
 
-  test('have the layout of DataView, and are read back', () => {
+  test('have the layout of DataView, and are read back', async () => {
     const numbers = fc.tuple(
       upTo(0xffff),
       upTo(0xffff_ffff),
       fc.oneof(upTo(0xffff_ffff), upTo(2 ** 53 - 1)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         numbers,
         fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),

@@ -1,5 +1,5 @@
 import { inspect } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { JsonError, parseJson } from '../../src/base/json.ts';
 
@@ -14,8 +14,8 @@ function reasonOf(text: string): string {
 }
 
 describe('handwritten JSON', () => {
-  test('has the same value as with JSON.parse, with any white space around it', () => {
-    fc.assert(
+  test('has the same value as with JSON.parse, with any white space around it', async () => {
+    await fc.assert(
       fc.property(
         fc.jsonValue(),
         fc.constantFrom('', ' ', '\r\n\t', '\ufeff', '\u00a0'),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PeerTurns } from '../../src/base/peer-turns.ts';
 
@@ -49,8 +49,8 @@ function peersOf(faulty: readonly Peer[], honestMs: number, place: number): read
   return honest.toSpliced(place, 0, ...faulty);
 }
 
-test('F6: slow or sparse peers make a fetch at most three times as long as silent ones, plus two seconds', () => {
-  fc.assert(
+test('F6: slow or sparse peers make a fetch at most three times as long as silent ones, plus two seconds', async () => {
+  await fc.assert(
     fc.property(clusters, ({ faulty, honestMs, place }) => {
       const silentMs = fetchMs(
         peersOf(
@@ -64,8 +64,8 @@ test('F6: slow or sparse peers make a fetch at most three times as long as silen
   );
 });
 
-test('F1: an outage of any length costs afterwards one timeout, and one for each silent peer', () => {
-  fc.assert(
+test('F1: an outage of any length costs afterwards one timeout, and one for each silent peer', async () => {
+  await fc.assert(
     fc.property(fc.nat(100_000), fc.nat(2), (outageMs, place) => {
       const peers = peersOf([SILENT], 10, place);
       expect(fetchMs(peers, outageMs)).toBeLessThanOrEqual(fetchMs(peers) + 2 * 1_600 + 200);

@@ -1,5 +1,5 @@
 /** P1, P2: tests roles with prefixes of keys. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { compareBytes, utf8 } from '../../src/base/bytes.ts';
 import {
@@ -46,9 +46,9 @@ test('P1: writers may also read, and a prefix is compared as bytes', () => {
   expect(['reader', 'reader:a', '', role, 'admin'].filter(mayWrite)).toEqual([role, 'admin']);
 });
 
-test('P2: a range is allowed exactly if each of its keys lies in one prefix', () => {
+test('P2: a range is allowed exactly if each of its keys lies in one prefix', async () => {
   const short = fc.string({ unit: fc.constantFrom('a', 'b', '/'), maxLength: 3 }).map(utf8);
-  fc.assert(
+  await fc.assert(
     fc.property(short, fc.option(short), short, (start, end, probe) => {
       fc.pre(end === null || compareBytes(start, end) < 0);
       const isIn =
@@ -84,9 +84,9 @@ test('P1: a role with an operational privilege gives no access to keys, and no o
     expect(roleProblem(role)).toContain('must begin the role');
 });
 
-test('P2: a key lies in one unreadable interval exactly if it has none of the prefixes', () => {
+test('P2: a key lies in one unreadable interval exactly if it has none of the prefixes', async () => {
   const word = fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 4 }), word, (prefixes, key) => {
       const parts = prefixes.map((prefix) => (prefix === '' ? 'reader' : `writer:${prefix}`));
       const holding = unreadableIntervals(['signer', ...parts].join()).filter(

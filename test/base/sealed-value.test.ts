@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { concatBytes, utf8 } from '../../src/base/bytes.ts';
 import {
@@ -19,8 +19,8 @@ const parts = fc.integer({ min: 1, max: 4 }).chain((blocks) =>
   }),
 );
 
-test('a sealed value has a recognizable format, whatever it contains', () => {
-  fc.assert(
+test('a sealed value has a recognizable format, whatever it contains', async () => {
+  await fc.assert(
     fc.property(parts, (sealed) => {
       const value = formatSealed(sealed);
       expect(isSealed(value)).toBe(true);
@@ -29,8 +29,8 @@ test('a sealed value has a recognizable format, whatever it contains', () => {
   );
 });
 
-test('a value with another length or header is not sealed', () => {
-  fc.assert(
+test('a value with another length or header is not sealed', async () => {
+  await fc.assert(
     fc.property(parts, fc.integer({ min: 1, max: SEAL_PADDING_BYTES - 1 }), (sealed, more) => {
       const value = formatSealed(sealed);
       for (const other of [concatBytes(value, new Uint8Array(more)), value.subarray(0, -more)]) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SharedBudget } from '../../src/base/shared-budget.ts';
 
@@ -14,7 +14,7 @@ interface Item {
   readonly bytes: number;
 }
 
-test('L2: a budget keeps its bound, evicts only from the fullest key, and always grants an equal share', () => {
+test('L2: a budget keeps its bound, evicts only from the fullest key, and always grants an equal share', async () => {
   const property = fc.property(fc.array(STEP, { minLength: 30 }), (steps) => {
     const held = new Set<Item>();
     const usage = (key?: number): number =>
@@ -36,7 +36,7 @@ test('L2: a budget keeps its bound, evicts only from the fullest key, and always
       held.delete(item);
     }
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('L2: a charge is never refused, and the fullest key loses its oldest item', () => {

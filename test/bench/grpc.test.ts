@@ -37,7 +37,7 @@ function succeed(stream: ServerHttp2Stream, body: Buffer): void {
 
 async function serve(answer: Answer, settings = {}): Promise<GrpcChannel> {
   server = createServer({ settings });
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: ServerHttp2Stream, headers) => {
     const chunks: Buffer[] = [];
     expect(headers).toMatchObject({
       ':method': 'POST',

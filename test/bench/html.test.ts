@@ -1,5 +1,5 @@
 /** @module-tag long */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   linearTicks,
@@ -41,9 +41,9 @@ describe('scales', () => {
     expect(roundTickStep(0.03)).toBeCloseTo(0.05);
   });
 
-  test('the ticks cover all values', () => {
+  test('the ticks cover all values', async () => {
     const positive = fc.double({ min: 1e-3, max: 1e9, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(positive, positive, (a, b) => {
         const [min, max] = [Math.min(a, b), Math.max(a, b)];
         const log = logTicks(min, max);

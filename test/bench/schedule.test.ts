@@ -1,5 +1,5 @@
 /** @module-tag long */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countOperationsDue, operationDueMs } from '../../bench/load/open.ts';
 
@@ -12,8 +12,8 @@ test('the first operation is due at once, then one every 1/rate seconds', () => 
   expect(operationDueMs(500, 3)).toBe(6);
 });
 
-test('countOperationsDue counts exactly the operations that were due by then', () => {
-  fc.assert(
+test('countOperationsDue counts exactly the operations that were due by then', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 1_000_000 }),
       fc.double({ min: 0, max: 100_000, noNaN: true }),

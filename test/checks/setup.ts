@@ -2,7 +2,7 @@
 import { realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import process from 'node:process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, afterEach } from 'vitest';
 import { failOnUntakenBugs } from '../support/bugs.ts';
 import { TEST_SEED } from '../support/size.ts';

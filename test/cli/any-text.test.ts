@@ -1,5 +1,5 @@
 /** Keys and values are any text, also text that looks like a flag. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { buildCliParser } from '../../src/cli/program.ts';
 import { describeCommandFailure } from '../../src/cli/report-error.ts';
@@ -31,7 +31,7 @@ const FLAG = /^(?:--help$|--version$|--$|-[cfk])/u;
 
 test('after --, a command gets any key and value', async () => {
   await fc.assert(
-    fc.asyncProperty(TEXT, TEXT, async (key, value) => {
+    fc.property(TEXT, TEXT, async (key, value) => {
       expect(await parse('put', '--json', '--', key, value)).toMatchObject({ args: [key, value] });
       expect(await parse('get', '--', key)).toMatchObject({ args: [key] });
     }),
@@ -42,7 +42,7 @@ test('without --, a command gets its key and value, or fails', async () => {
   const text = TEXT.filter((each) => !FLAG.test(each));
   const name = fc.constantFrom('put', 'get', 'delete', 'increment', 'watch');
   await fc.assert(
-    fc.asyncProperty(name, text, text, async (command, key, value) => {
+    fc.property(name, text, text, async (command, key, value) => {
       fc.pre(command === 'put' || key !== '-h');
       const args = command === 'put' ? [key, value] : [key];
       const parsed = await parse(command, ...args);

@@ -2,7 +2,7 @@
  * G3: tests the summary that an administrator reads before signing another administrator's change. The author may try
  * to hide something in the change, so the summary must omit nothing.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { diffConfigurations, formatConfigChange } from '../../src/cli/output/changed-fields.ts';
 import type { ClientRecord, Configuration } from '../../src/consensus/model/configuration.ts';
@@ -113,9 +113,9 @@ function configurationOf({ next: target, clients, nameOfAnna, ...chosen }: Choic
   return { ...ALL, ...settings, ...lists, voters, target, members, clients: named };
 }
 
-test('every difference between two configurations is reported', () => {
+test('every difference between two configurations is reported', async () => {
   const names = fc.constantFrom(...(Object.keys(CHOICES) as (keyof Choices)[]));
-  fc.assert(
+  await fc.assert(
     fc.property(choices, choices, names, (all, other, name) => {
       const before = configurationOf(all);
       const after = configurationOf({ ...all, [name]: other[name] });
@@ -160,8 +160,8 @@ function* alterations(value: unknown): Generator<readonly [unknown, string]> {
     }
 }
 
-test('G3: any difference in any field is shown with its new value, whatever else changes', () => {
-  fc.assert(
+test('G3: any difference in any field is shown with its new value, whatever else changes', async () => {
+  await fc.assert(
     fc.property(choices, choices, (one, other) => {
       const [before, meant] = [configurationOf(one), configurationOf(other)];
       const expected = JSON.stringify(diffConfigurations(before, meant));
@@ -206,8 +206,8 @@ test("the table has the user's terms, and no row for what every change has", () 
   ]);
 });
 
-test('G3: the table hides no difference, either', () => {
-  fc.assert(
+test('G3: the table hides no difference, either', async () => {
+  await fc.assert(
     fc.property(choices, choices, (one, other) => {
       const [before, meant] = [configurationOf(one), configurationOf(other)];
       const expected = tableOf(before, meant);

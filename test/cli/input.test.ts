@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { formatExactSize } from '../../src/base/text.ts';
@@ -44,7 +44,7 @@ test('a signal ends the reading of standard input, and is the reported reason', 
 describe('lines', () => {
   test('the lines do not depend on how the stream is split into chunks', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.stringMatching(/^[ab]{0,5}$/u), { minLength: 1, maxLength: 8 }),
         fc.array(fc.integer({ min: 1, max: 7 }), { maxLength: 30 }),
         async (texts, cuts) => {
@@ -119,8 +119,8 @@ const line = (value: unknown) => valueOrReason(parseRecordLine(JSON.stringify(va
 const valueArbitrary = fc.oneof(fc.uint8Array(), fc.bigInt(COUNTER_MIN, COUNTER_MAX));
 
 describe('records', () => {
-  test('import reads everything that export writes, with any bytes', () => {
-    fc.assert(
+  test('import reads everything that export writes, with any bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 1, maxLength: 40 }),
         valueArbitrary,
@@ -188,10 +188,10 @@ describe('values', () => {
     expect(parseSize('8191TiB')).toBe(8_191 * 2 ** 40);
   });
 
-  test('a printed size has a unit, and is read back as the same size', () => {
+  test('a printed size has a unit, and is read back as the same size', async () => {
     expect([5_000, 2_048].map(formatExactSize)).toEqual(['5000B', '2KiB']);
     const size = fc.tuple(fc.integer({ min: 1, max: 5_000 }), fc.nat(4));
-    fc.assert(
+    await fc.assert(
       fc.property(size, ([count, power]) => {
         const bytes = count * 1_024 ** power;
         expect(parseSize(formatExactSize(bytes))).toBe(bytes);

@@ -30,7 +30,7 @@ test('a signed request whose host is invalid Punycode is refused, unless Node.js
   const certificateRequest = 'Key made: 2020-01-01T00:00:00Z\n';
   const fields = { join: 'node', name: 'n5', address: 'xn--a:7101', certificateRequest } as const;
   writeFileSync(file, JSON.stringify(signJoinRequest(fields, new Uint8Array(32).fill(5))));
-  // Node 20 refuses such a URL, and Node 26 accepts it.
+  // The versions of Node differ in whether they accept such a URL.
   const isDialable = URL.canParse(`ws://${fields.address}/`);
   for (const command of [
     ['init', stage.path('new')],

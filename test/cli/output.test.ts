@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_INVOCATION } from '../../src/base/hint.ts';
 import { formatAge, groupDigits, pluralize } from '../../src/base/text.ts';
@@ -62,8 +62,8 @@ describe('bytes', () => {
     expect(displayBytes(Uint8Array.of(0x61, 0xff), 'base64')).toBe('Yf8=');
   });
 
-  test('JSON contains 64-bit numbers as exact strings', () => {
-    fc.assert(
+  test('JSON contains 64-bit numbers as exact strings', async () => {
+    await fc.assert(
       fc.property(fc.bigInt(-(1n << 63n), (1n << 64n) - 1n), (value) => {
         const parsed = JSON.parse(toJson({ value })) as { value: string };
         expect(BigInt(parsed.value)).toBe(value);

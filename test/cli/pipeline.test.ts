@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CliError } from '../../src/cli/cli-error.ts';
 import { importWithProgress } from '../../src/cli/commands/import.ts';
@@ -58,9 +58,9 @@ function deps(chunks: AsyncIterable<Uint8Array>, put: ImportDeps['put']): Import
 describe('the import pipeline', () => {
   test('in any order of finished puts, the last record of a key wins, and the limits hold', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.tuple(fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f'), fc.nat(99))),
-        fc.infiniteStream(fc.nat(1000)),
+        fc.iterator(fc.nat(1000), { minLength: Infinity }),
         async (records, order) => {
           const store = slowStore((waiting) => (order.next().value as number) % waiting);
           const lines = records.map(([key, value]) => recordLine(key, String(value)));

@@ -16,9 +16,8 @@ function prepareWithNode(version: string, ...flags: readonly string[]): readonly
 }
 
 test.each([
-  ['20.18.3', 1, /^tangaroa: Node 20\.19\.0 or newer is needed, this is 20\.18\.3\n$/u],
-  ['23.1.0', 0, /^tangaroa: warning: .* may fail with Node 23\.1\.0; use Node \^20\.19/u],
-  ['24.0.0', 0, /^$/u],
+  ['24.24.0', 1, /^tangaroa: Node 26\.0\.0 or newer is needed, this is 24\.24\.0\n$/u],
+  ['26.0.0', 0, /^$/u],
 ])('with Node %s, the status is %i', (version, status, text) => {
   expect(prepareWithNode(version, '--install-only')).toEqual([status, expect.stringMatching(text)]);
 });
@@ -26,6 +25,6 @@ test.each([
 test('the built program is executable, also with npx', ({ skip }) => {
   skipWithout(skip, 'a POSIX system');
   chmodSync(CLI_MAIN_PATH, 0o644);
-  expect(prepareWithNode('20.19.0')).toEqual([0, '']);
+  expect(prepareWithNode('26.0.0')).toEqual([0, '']);
   expect(statSync(CLI_MAIN_PATH).mode & 0o111).toBe(0o111);
 });

@@ -2,7 +2,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, assert, beforeAll, expect, test, vi } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { parseSealed } from '../../src/base/sealed-value.ts';
@@ -90,48 +90,45 @@ test(
   'no sequence loses a key, or writes plain text below a sealed prefix',
   { tags: 'long' },
   async () => {
-    const property = fc.asyncProperty(
-      fc.array(step, { maxLength: 20, size: 'max' }),
-      async (steps) => {
-        const hosts = new Hosts();
-        const cluster = new FakeCluster(4, 'tangaroa', { sealed: PREFIXES });
-        const written: string[] = [];
-        const write = async (at: number, below: string, key: string): Promise<void> => {
-          await using client = cluster.client({ sealer: openSealer(hosts.folder(at)) });
-          const put = client.put(key, key).then(
-            () => 'written',
-            ({ code }) => code as string,
-          );
-          const hasKey = hosts.ids(at, below).length > 0;
-          expect(await cluster.until(put)).toBe(hasKey ? 'written' : 'not-sealed');
-          if (!hasKey) return;
-          const { keyId = '' } = parseSealed(cluster.machine.valueAt(key) as Uint8Array) ?? {};
-          expect(hosts.made.get(keyId)).toBe(below);
-          written.push(key);
-        };
-        for (const [at, each] of steps.entries())
-          if (each.type === 'wait') vi.advanceTimersByTime(each.ms);
-          else if (each.type === 'copy') hosts.copy(each.machine, each.to);
-          else if (each.type === 'write')
-            await write(each.machine, each.prefix, `${each.prefix}${at}`);
-          else await hosts.seal(each.type, each.machine, each.prefix);
-        for (const [from, to] of [
-          [1, 0],
-          [2, 0],
-          [0, 1],
-          [0, 2],
-        ] as const)
-          hosts.copy(from, to);
-        expect(new Set(hosts.ids(2))).toEqual(new Set(hosts.made.keys()));
-        const sealers = hosts.folders.map((folder) => openSealer(folder));
-        for (const key of written)
-          expect(sealers[2]?.open(utf8(key), cluster.machine.valueAt(key) as Uint8Array)).toEqual(
-            utf8(key),
-          );
-        for (const below of PREFIXES)
-          expect(new Set(sealers.map((each) => each.keyFor(utf8(below))?.id)).size).toBe(1);
-      },
-    );
+    const property = fc.property(fc.array(step, { maxLength: 20, size: 'max' }), async (steps) => {
+      const hosts = new Hosts();
+      const cluster = new FakeCluster(4, 'tangaroa', { sealed: PREFIXES });
+      const written: string[] = [];
+      const write = async (at: number, below: string, key: string): Promise<void> => {
+        await using client = cluster.client({ sealer: openSealer(hosts.folder(at)) });
+        const put = client.put(key, key).then(
+          () => 'written',
+          ({ code }) => code as string,
+        );
+        const hasKey = hosts.ids(at, below).length > 0;
+        expect(await cluster.until(put)).toBe(hasKey ? 'written' : 'not-sealed');
+        if (!hasKey) return;
+        const { keyId = '' } = parseSealed(cluster.machine.valueAt(key) as Uint8Array) ?? {};
+        expect(hosts.made.get(keyId)).toBe(below);
+        written.push(key);
+      };
+      for (const [at, each] of steps.entries())
+        if (each.type === 'wait') vi.advanceTimersByTime(each.ms);
+        else if (each.type === 'copy') hosts.copy(each.machine, each.to);
+        else if (each.type === 'write')
+          await write(each.machine, each.prefix, `${each.prefix}${at}`);
+        else await hosts.seal(each.type, each.machine, each.prefix);
+      for (const [from, to] of [
+        [1, 0],
+        [2, 0],
+        [0, 1],
+        [0, 2],
+      ] as const)
+        hosts.copy(from, to);
+      expect(new Set(hosts.ids(2))).toEqual(new Set(hosts.made.keys()));
+      const sealers = hosts.folders.map((folder) => openSealer(folder));
+      for (const key of written)
+        expect(sealers[2]?.open(utf8(key), cluster.machine.valueAt(key) as Uint8Array)).toEqual(
+          utf8(key),
+        );
+      for (const below of PREFIXES)
+        expect(new Set(sealers.map((each) => each.keyFor(utf8(below))?.id)).size).toBe(1);
+    });
     await fc.assert(property, { numRuns: 40 });
   },
 );

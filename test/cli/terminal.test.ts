@@ -1,5 +1,5 @@
 /** Tests that text of other parties cannot control a terminal. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { withControlEscaping } from '../../src/cli/output/terminal.ts';
 import { AdminCommandFixture } from './fake-cluster.ts';
@@ -25,7 +25,7 @@ test('a value of another client reaches a terminal escaped, and a program unchan
 
 test('escaped JSON has the same content', { tags: 'long' }, async () => {
   await fc.assert(
-    fc.asyncProperty(fc.string({ unit: 'binary' }), async (text) => {
+    fc.property(fc.string({ unit: 'binary' }), async (text) => {
       const sink = fakeSink();
       await withControlEscaping(sink).write(JSON.stringify(text + HOSTILE));
       expect(JSON.parse(sink.text())).toBe(text + HOSTILE);

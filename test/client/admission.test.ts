@@ -1,5 +1,5 @@
 /** C14: what a program sees of the window, and what faulty nodes can do to it. `test/sim/overload` has the loads. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { AdmissionWindow, type WaitingCall } from '../../src/client/admission.ts';
 import type { TangaroaError } from '../../src/client/errors.ts';
@@ -71,9 +71,9 @@ describe('C14: the window', () => {
     expect([...window.admit(waiting)]).toEqual(waiting);
   });
 
-  test('admits a call of any size when idle, whatever the latencies were', () => {
+  test('admits a call of any size when idle, whatever the latencies were', async () => {
     const latencies = fc.array(fc.integer({ min: 0, max: 60_000 }), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(latencies, fc.integer({ min: 1, max: 1_000_000 }), (tookMs, bytes) => {
         const { window, call, roundTrip } = windowAt();
         for (const ms of tookMs) roundTrip(ms);

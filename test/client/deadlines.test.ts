@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TangaroaError } from '../../src/client/errors.ts';
 import { clientClosedError } from '../../src/client/error-messages.ts';
@@ -23,7 +23,7 @@ test('every operation times out once, never early, and at most one tick late', a
     fc.record({ type: fc.constant('tick' as const), byMs: fc.integer({ min: 0, max: 30_000 }) }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(action, { maxLength: 200 }), async (actions) => {
+    fc.property(fc.array(action, { maxLength: 200 }), async (actions) => {
       const tickMs = 25;
       const clock = new FakeClock();
       await clock.advance(1_000);

@@ -1,7 +1,7 @@
 /** Tests how programs convert and print answers and errors. */
 import { inspect } from 'node:util';
 import { deepStrictEqual } from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { formatRevision, keyText, parseRevision } from '../../src/client/index.ts';
 import { withToJsonMethod, withTextAndJsonMethods } from '../../src/client/readable.ts';
@@ -78,9 +78,9 @@ test('keyText returns a key exactly, and refuses one that is no text', async () 
 });
 
 describe('a revision as text', () => {
-  test('converts back to the same revision', () => {
+  test('converts back to the same revision', async () => {
     expect([formatRevision((17n << 32n) + 2n), parseRevision('0.0')]).toEqual(['17.2', 0n]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 80n), (revision) => {
         expect(parseRevision(formatRevision(revision))).toBe(revision);
       }),

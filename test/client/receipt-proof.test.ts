@@ -1,7 +1,7 @@
 /** R3: tests that a valid receipt proves its content, and that the error of an invalid one gives the reason. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex, utf8 } from '../../src/base/bytes.ts';
 import { formatEpochs, parseEpochs } from '../../src/client/epochs.ts';
@@ -121,9 +121,9 @@ describe('a receipt', () => {
     expect(reasonOf(receipt)).toContain(reason);
   });
 
-  test('is invalid with any bit changed', () => {
+  test('is invalid with any bit changed', async () => {
     const bytes = encodeReceipt(make());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(8 * bytes.length - 1), (bit) => {
         const changed = bytes.slice();
         changed[bit >> 3]! ^= 1 << (bit & 7);

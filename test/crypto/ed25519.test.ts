@@ -1,7 +1,7 @@
 /** L3: tests that all libraries follow one rule for signatures. */
 import * as noble from '@noble/ed25519';
 import { sha512 } from '@noble/hashes/sha2.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concatBytes, toHex } from '../../src/base/bytes.ts';
 import { portableDigest } from '../../src/crypto/digest.ts';
@@ -75,8 +75,8 @@ describe.each(backends)('L3: %s', (_, ed25519) => {
     expect(ed25519.verify(signature, Uint8Array.of(0x72), publicKey)).toBe(true);
   });
 
-  it('signs and verifies like noble, and notices every changed bit', () => {
-    fc.assert(
+  it('signs and verifies like noble, and notices every changed bit', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 32, maxLength: 32 }),
         fc.uint8Array({ maxLength: 300 }),
@@ -191,11 +191,11 @@ describe('L3: all libraries agree', () => {
   );
 });
 
-it('the native digest is SHA-256, like the portable one', () => {
+it('the native digest is SHA-256, like the portable one', async () => {
   expect(nativeDigest(new Uint8Array(0))).toBe(
     'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 5_000 }), (bytes) => {
       expect(nativeDigest(bytes)).toBe(portableDigest(bytes));
     }),

@@ -1,6 +1,6 @@
 /** G4: tests which keys may enter a configuration. */
 import { Point } from '@noble/ed25519';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { portableEd25519 } from '../../src/crypto/ed25519.ts';
 import {
@@ -84,7 +84,7 @@ describe('G4: a key', () => {
 });
 
 describe('L3: canonical encodings', () => {
-  it('are those that noble encodes again without a change', () => {
+  it('are those that noble encodes again without a change', async () => {
     const nearP = fc
       .tuple(fc.nat(255), fc.boolean())
       .map(([low, sign]) =>
@@ -96,7 +96,7 @@ describe('L3: canonical encodings', () => {
         hex(`${low.toString(16).padStart(2, '0')}${'00'.repeat(30)}${sign ? '80' : '00'}`),
       );
     const random = fc.uint8Array({ minLength: 32, maxLength: 32 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(nearP, near0, random), (bytes) => {
         let point: Point;
         try {

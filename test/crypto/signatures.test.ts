@@ -1,5 +1,5 @@
 /** M1, M6: tests what a signature covers, and when it is checked. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import type { CommitCertificate } from '../../src/consensus/model/certificate.ts';
@@ -223,10 +223,10 @@ describe('M1: a signature', () => {
   });
 });
 
-it('the fake Ed25519 of the tests detects every change', () => {
+it('the fake Ed25519 of the tests detects every change', async () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 80 });
   const key = fc.uint8Array({ minLength: 32, maxLength: 32 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, bytes, fc.nat(1_000), (secretKey, otherKey, message, at) => {
       const publicKey = fakeEd25519.publicKey(secretKey);
       const signature = fakeEd25519.sign(message, secretKey);

@@ -1,5 +1,5 @@
 /** Random commands and results. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type {
   KeyValueCommand,
   TransactionCompare,

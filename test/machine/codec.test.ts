@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -96,13 +96,13 @@ test('queries write nothing, so a command that writes is no query', () => {
   expect(decodeQuery(new ByteWriter(1).u8(0xff).finish()).ok).toBe(false);
 });
 
-test('a prefix is the range of the keys that begin with it', () => {
+test('a prefix is the range of the keys that begin with it', async () => {
   const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean =>
     key.length >= prefix.length && prefix.every((byte, i) => key[i] === byte);
   const bytes = fc
     .array(fc.constantFrom(0, 1, 254, 255), { maxLength: 4 })
     .map((b) => Uint8Array.from(b));
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {
       const { start, end } = prefixRange(prefix);
       const inside = compareBytes(key, start) >= 0 && (end === null || compareBytes(key, end) < 0);

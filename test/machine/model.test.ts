@@ -1,5 +1,5 @@
 /** Compares random histories with a simple model, with restarts in between. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { KeyValueCommand } from '../../src/key-value/command.ts';
 import type { ReplicatedStateMachine, RequestToExecute } from '../../src/machine/machine.ts';
@@ -87,7 +87,7 @@ async function play(
 describe('a random history', () => {
   test('has the same results as the model, with restarts at any time', async () => {
     await fc.assert(
-      fc.asyncProperty(histories, async (steps) => {
+      fc.property(histories, async (steps) => {
         const database = memoryDatabase();
         let machine = await open(database);
         const model = new KeyValueModel();
@@ -108,7 +108,7 @@ describe('a random history', () => {
 
   test('has equal digests for equal writes, with restarts at any time', async () => {
     await fc.assert(
-      fc.asyncProperty(histories, async (steps) => {
+      fc.property(histories, async (steps) => {
         const [one, other] = [
           await play(memoryDatabase(), steps, true),
           await play(memoryDatabase(), steps, false),
@@ -123,7 +123,7 @@ describe('a random history', () => {
   test('has a different digest from then on if one write differs', async () => {
     const value = fc.uint8Array({ maxLength: 20 });
     await fc.assert(
-      fc.asyncProperty(histories, fc.nat(), value, value, async (steps, at, a, b) => {
+      fc.property(histories, fc.nat(), value, value, async (steps, at, a, b) => {
         fc.pre(sha256(a) !== sha256(b));
         const digests = [];
         for (const written of [a, b]) {
@@ -148,9 +148,9 @@ describe('a random history', () => {
     );
   }, 60_000);
 
-  test('sometimes repeats, collides, is too old, fails and commits transactions', () => {
+  test('sometimes repeats, collides, is too old, fails and commits transactions', async () => {
     const seen = new Set<string>();
-    for (const steps of fc.sample(histories, { numRuns: 200, seed: 7 })) {
+    for (const steps of await fc.sample(histories, { numRuns: 200, seed: 7 })) {
       const model = new KeyValueModel();
       for (const { requests } of steps)
         for (const { results } of model.applyEntry(modelled(requests)))

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/base/bytes.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
@@ -20,7 +20,7 @@ const steps = fc.array(
 
 test('A2: undone writes leave no trace, whatever was read meanwhile', async () => {
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       const database = memoryDatabase();
       await database.open();
       const overlay = new WriteOverlay(database, 7, new ByteWriter());
@@ -74,7 +74,7 @@ const ALL = { gte: Uint8Array.of(0), lt: Uint8Array.of(255) };
 test('C7: an iterator merges the writes with the stored rows, and returns no more rows than requested', async () => {
   const bytes = fc.array(fc.nat(12));
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       bytes,
       bytes,
       bytes,

@@ -1,5 +1,5 @@
 /** C2: tests processes that share one client key, each with its own session. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import { FIRST_PROCESS_SESSION_KEY } from '../../src/machine/layout.ts';
@@ -159,7 +159,7 @@ test('every request is executed once, whichever is repeated, at any time', async
     maxLength: 1_500,
   });
   await fc.assert(
-    fc.asyncProperty(steps, async (all) => {
+    fc.property(steps, async (all) => {
       database = memoryDatabase();
       machine = await open(database);
       const executed = new Set<string>();

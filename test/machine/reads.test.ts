@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ReplicatedStateMachine } from '../../src/machine/machine.ts';
 import { decodeQueryResult, encodeQuery } from '../../scripts/lib/protocol/queries.ts';
@@ -47,7 +47,7 @@ describe('C5: a local read', () => {
       code: 'forbidden',
     });
     await fc.assert(
-      fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
+      fc.property(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
         const { result } = await machine.query(bytes, { id: ALICE, role: 'reader' });
         expect(decodeQueryResult(result).ok).toBe(true);
       }),

@@ -1,6 +1,6 @@
 /** Q1 to Q3: tests limits of the space under prefixes of keys. */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import type { SpaceLimit } from '../../src/base/space-limit.ts';
@@ -118,7 +118,7 @@ test('Q3: the sums match the records, whatever was written, undone and executed 
     restarts: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(entry, { minLength: 1, maxLength: 12 }), async (entries) => {
+    fc.property(fc.array(entry, { minLength: 1, maxLength: 12 }), async (entries) => {
       const database = memoryDatabase();
       let machine = await open(database);
       for (const { commands, limits, isAhead, restarts } of entries) {

@@ -126,7 +126,7 @@ export class CompanyAuthority {
     );
     return {
       certificate: derToPem('CERTIFICATE', certificate.toSchema(true).toBER()),
-      key: privateKey.export({ type: isRsa ? 'pkcs1' : 'sec1', format: 'pem' }) as string,
+      key: privateKey.export({ type: isRsa ? 'pkcs1' : 'sec1', format: 'pem' }),
     };
   }
 }

@@ -72,7 +72,7 @@ it('L1: an expired certificate matters only if the path to a trusted one needs i
   const { certificate, key } = await sign(root);
   // The key of the root, certified by an older root that has expired.
   const old = await createRootCa('old');
-  const publicKey = createPublicKey(root.key).export({ type: 'spki', format: 'pem' }) as string;
+  const publicKey = createPublicKey(root.key).export({ type: 'spki', format: 'pem' });
   const cross = await sign(old, { type: 'root', subject: 'Root of test', publicKey, days: -1 });
   const { endMs } = await read(certificate, cross.certificate, key);
   expect(endMs).toBe(Date.parse(new X509Certificate(certificate).validTo));

@@ -1,10 +1,10 @@
 /** Tests that only a few connections to one address are opened at a time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { DialLimiter } from '../../src/network/web-socket.ts';
 
-it('few dials begin at once, in the order of arrival, and one that is cancelled while it waits never begins', () => {
-  fc.assert(
+it('few dials begin at once, in the order of arrival, and one that is cancelled while it waits never begins', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat({ max: 40 }), { maxLength: 80 }), (ends) => {
       const turns = new DialLimiter();
       const begun: number[] = [];

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { AddressInfo, Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../src/base/limits.ts';
@@ -38,7 +38,7 @@ test('L2: each frame counts once, and all bytes pass in order, wherever reads en
   const length = fc.constantFrom(0, 0, 1, 125, 126, 127, 65_535, 65_536);
   const frames = fc.array(fc.tuple(length, fc.boolean()), { minLength: 1, maxLength: 40 });
   const sizes = fc.array(fc.constantFrom(1, 2, 3, 7, 130, 65_536), { maxLength: 60 });
-  const property = fc.asyncProperty(frames, sizes, async (drawn, readSizes) => {
+  const property = fc.property(frames, sizes, async (drawn, readSizes) => {
     const encoded = drawn.map(encodeFrame);
     const input = Buffer.concat(encoded);
     let end = 0;

@@ -1,6 +1,6 @@
 /** L1: tests what each end proves to the other, with both ends in one process. */
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   LINK_NONCE_BYTES,
   HANDSHAKE_REJECT_CODES,
@@ -165,8 +165,8 @@ const anyFrame: fc.Arbitrary<HandshakeFrame> = fc.oneof(
 );
 
 describe('L1: frames of an attacker without a key', () => {
-  it('L1: never make an acceptor accept', () => {
-    fc.assert(
+  it('L1: never make an acceptor accept', async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 5 }), (frames) => {
         const side = makeAcceptor();
         for (const frame of frames) {
@@ -178,8 +178,8 @@ describe('L1: frames of an attacker without a key', () => {
     );
   });
 
-  it('L1: never make an initiator connect', () => {
-    fc.assert(
+  it('L1: never make an initiator connect', async () => {
+    await fc.assert(
       fc.property(fc.array(anyFrame, { maxLength: 5 }), (frames) => {
         const side = makeInitiator();
         for (const frame of frames) {

@@ -1,5 +1,5 @@
 /** Tests that a link restores its run, and that any other text there is refused with a reason or is a run. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   PlaygroundLinkError,
@@ -48,9 +48,9 @@ const action: fc.Arbitrary<PlaygroundAction> = fc.oneof(
   }),
 );
 
-test('a link restores its run', () => {
+test('a link restores its run', async () => {
   const timed = fc.record({ atMs: fc.nat(60_000), action });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(timed, { maxLength: 8 }), fc.nat(60_000), (some, atMs) => {
       const actions = some.sort((a, b) => a.atMs - b.atMs);
       const place: PageRoute = { type: 'run', setup, actions, atMs };
@@ -96,8 +96,8 @@ test('links restore lessons, and seeds with the options of npm run sim', () => {
   expect(parsePageRoute('')).toBeNull();
 });
 
-test('any other text is refused with a reason', () => {
-  fc.assert(
+test('any other text is refused with a reason', async () => {
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

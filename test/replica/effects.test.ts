@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import type { Effect } from '../../src/consensus/core.ts';
@@ -121,7 +121,7 @@ describe('N3: a message is sent once everything that it promises is durable', ()
       { minLength: 8, maxLength: 60, size: 'max' },
     );
     await fc.assert(
-      fc.asyncProperty(steps, async (script) => {
+      fc.property(steps, async (script) => {
         const rig = new HostFixture();
         let ticket = 0;
         let number = 0;

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { FairQueue } from '../../src/base/fair-queue.ts';
 import { limits } from '../../src/base/limits.ts';
@@ -31,8 +31,8 @@ describe('L2: lanes have limits, and are served in turn', () => {
   const queueOf = <Item>(laneBytesMax: number, bytesMax = 3 * laneBytesMax) =>
     new FairQueue<string, Item>({ laneBytesMax, bytesMax });
 
-  test('items of a lane stay in order, lanes take turns, and no accepted item is lost', () => {
-    fc.assert(
+  test('items of a lane stay in order, lanes take turns, and no accepted item is lost', async () => {
+    await fc.assert(
       fc.property(lanes, (items) => {
         const queue = queueOf<number>(5_000);
         const kept: { key: string; item: number }[] = [];
@@ -114,12 +114,12 @@ describe('L2: lanes have limits, and are served in turn', () => {
     expect([queue.length, queue.bytes]).toEqual([0, 0]);
   });
 
-  test('no limit is exceeded, and the counts are correct, whatever is pushed', () => {
+  test('no limit is exceeded, and the counts are correct, whatever is pushed', async () => {
     const pushes = fc.array(
       fc.record({ key: fc.constantFrom('a', 'b', 'c', 'd'), bytes: fc.nat(3_000) }),
       { maxLength: 60 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(pushes, (items) => {
         const queue = queueOf<number>(6_000, 9_000);
         let lost = 0;
@@ -236,14 +236,14 @@ describe('M6', () => {
     expect(rig.host.status().counters).toMatchObject({ unwanted: 1, verified: 1 });
   });
 
-  test('reordering loses nothing, and only moves Responses of one signer and term', () => {
+  test('reordering loses nothing, and only moves Responses of one signer and term', async () => {
     const arrival = fc.record({
       signer: fc.constantFrom(second, third, fourth),
       index: fc.nat(9),
       term: fc.integer({ min: 1, max: 2 }),
       isResponse: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(arrival, { maxLength: 12 }), (list) => {
         const arrivals = list.map(({ signer, index, term, isResponse }) => ({
           from: signer,

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS, type Configuration } from '../../src/consensus/model/configuration.ts';
 import type { NodeId } from '../../src/consensus/model/ids.ts';
@@ -60,9 +60,9 @@ test('N2: the clock of a node without a vote does not count', () => {
   expect(correction([9e9, 9e9, 0, 9e9], 4)).toBe(0);
 });
 
-test('N2: no f liars move the time beyond the honest clocks, or at all while these are within the drift', () => {
+test('N2: no f liars move the time beyond the honest clocks, or at all while these are within the drift', async () => {
   const clocks = fc.array(fc.integer({ min: -3, max: 3 }), { minLength: 3, maxLength: 9 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       clocks,
       fc.constantFrom(3_000, 60_000),

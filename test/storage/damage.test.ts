@@ -2,7 +2,7 @@
  * D1, D6: tests damaged records. For damaged files, `level-repair.test.ts` tests what can be recovered, and
  * `lost-promises.test.ts` whether the node may start.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { createEntry, positionOf, type Entry } from '../../src/consensus/model/entry.ts';
 import type { LogIndex } from '../../src/consensus/model/ids.ts';
@@ -92,7 +92,7 @@ describe('D1: a node finds damage when it starts, and names it', () => {
   test.each(records)('%s: any flipped bit', async (name, key) => {
     const whole = (await database.get(key))!;
     await fc.assert(
-      fc.asyncProperty(fc.nat(whole.length - 1), fc.nat(7), async (byte, bit) => {
+      fc.property(fc.nat(whole.length - 1), fc.nat(7), async (byte, bit) => {
         const flipped = Uint8Array.from(whole);
         flipped[byte]! ^= 1 << bit;
         await database.put(key, flipped);

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { chmod, chown, open, readFile, stat, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { toDiskFullErrorOrElse } from '../../src/storage/disk-error.ts';
 import {
@@ -54,8 +54,8 @@ describe('key files', () => {
     expect(await readKeyFile(path, 'node')).toEqual(key);
   });
 
-  test('every key can be read from its text', () => {
-    fc.assert(
+  test('every key can be read from its text', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: 32, maxLength: 32 }),
         fc.constantFrom('node', 'client'),
@@ -71,9 +71,9 @@ describe('key files', () => {
     );
   });
 
-  test('notices any changed character', () => {
+  test('notices any changed character', async () => {
     const text = formatKeyFile(key, nativeDigest);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(text.length - 2), fc.constantFrom(...'0f9azq -'), (at, character) => {
         // White space does not matter.
         fc.pre(text[at] !== character && (character !== ' ' || text[at] !== '\n'));

@@ -1,6 +1,6 @@
 /** Tests that every address that a configuration may have can be dialed. */
 import { isIPv6 } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { parseAddress } from '../../src/network/address.ts';
 import { isAddress } from '../../src/wire/address.ts';
@@ -77,12 +77,12 @@ describe('an address', () => {
   );
   const parts = fc.array(piece, { maxLength: 12 }).map((list) => list.join(''));
 
-  test('can be dialed', () => {
+  test('can be dialed', async () => {
     const texts = fc.oneof(
       parts,
       parts.map((host) => `[${host}]`),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(texts, (host) => {
         const text = `${host}:80`;
         // Only a resolver can tell whether a name in Punycode is valid, so the node that dials it reports an error.
@@ -94,8 +94,8 @@ describe('an address', () => {
     );
   });
 
-  test('in brackets is valid exactly if the system accepts it as IPv6', () => {
-    fc.assert(
+  test('in brackets is valid exactly if the system accepts it as IPv6', async () => {
+    await fc.assert(
       fc.property(fc.oneof(parts, fc.ipV6()), (host) => {
         expect(isAddress(`[${host}]:80`)).toBe(isIPv6(host));
       }),

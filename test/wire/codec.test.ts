@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { peerMessages } from '../../scripts/lib/fixtures/arbitrary-messages.ts';
 import { codecs, mutatedBytes } from './codecs.ts';
@@ -13,8 +13,8 @@ const additionalBytes = fc.uint8Array({ minLength: 1, maxLength: 9 });
 const HAS_OPTIONAL_END = 'payload of kind batch';
 
 describe.each(codecs)('one canonical form: $name', ({ name, sample, decode }) => {
-  test('an encoded value decodes to the same value, which has the same bytes; fewer or more bytes are refused', () => {
-    fc.assert(
+  test('an encoded value decodes to the same value, which has the same bytes; fewer or more bytes are refused', async () => {
+    await fc.assert(
       fc.property(sample, fc.nat(), additionalBytes, ({ value, bytes }, cut, more) => {
         expect(decode(bytes)).toEqual({ ok: true, value: { value, bytes } });
         for (const other of [
@@ -30,8 +30,8 @@ describe.each(codecs)('one canonical form: $name', ({ name, sample, decode }) =>
     );
   });
 
-  test('changed bytes are refused with a reason, or are the canonical form of another value', () => {
-    fc.assert(
+  test('changed bytes are refused with a reason, or are the canonical form of another value', async () => {
+    await fc.assert(
       fc.property(mutatedBytes(sample), (bytes) => {
         const decoded = decode(bytes);
         if (decoded.ok) expect(decoded.value.bytes).toEqual(bytes);

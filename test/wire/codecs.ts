@@ -1,5 +1,6 @@
 /** Every pair of encoder and decoder in src/wire, with values of every kind, for property tests. */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { decode, type DecodeResult } from '../../src/base/binary.ts';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';

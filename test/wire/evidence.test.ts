@@ -1,5 +1,5 @@
 /** Tests the id of evidence, and the query for one piece. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../src/base/limits.ts';
 import {
@@ -77,9 +77,9 @@ describe('the query', () => {
       expect(decodeEvidenceQuery(wrong).ok).toBe(false);
   });
 
-  test('has an answer with or without evidence', () => {
+  test('has an answer with or without evidence', async () => {
     expect(decodeEvidenceAnswer(encodeEvidenceAnswer(null))).toEqual({ ok: true, value: null });
-    fc.assert(
+    await fc.assert(
       fc.property(anyEvidence, (body) => {
         expect(decodeEvidenceAnswer(encodeEvidenceAnswer(body))).toEqual({ ok: true, value: body });
         expect(decodeEvidence(encodeEvidence(body))).toEqual({ ok: true, value: body });

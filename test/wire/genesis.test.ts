@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { DEFAULT_PARAMETERS } from '../../src/consensus/model/configuration.ts';
 import {
@@ -106,9 +106,9 @@ describe('section 1: the genesis', () => {
     expect(deriveClientId(first, epoch(1), portableDigest)).not.toBe(ids[0]);
   });
 
-  test('is the same cluster for every order of voters and clients', () => {
+  test('is the same cluster for every order of voters and clients', async () => {
     const { voters, clients } = document;
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.shuffledSubarray([...voters], { minLength: 4 }),
         fc.shuffledSubarray([...clients], { minLength: 2 }),

@@ -1,5 +1,5 @@
 /** C10: tests the Merkle tree of shared replies. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fromHex, utf8 } from '../../src/base/bytes.ts';
 import type { Hash } from '../../src/consensus/model/ids.ts';
@@ -34,8 +34,8 @@ describe('a path from a leaf to the root', () => {
   const leavesOf = (count: number): readonly Hash[] =>
     Array.from({ length: count }, (_, at) => hashMerkleLeaf(utf8(`leaf ${at}`), digest));
 
-  test('C10: proves its leaf at its index in a tree of this size, and no other', () => {
-    fc.assert(
+  test('C10: proves its leaf at its index in a tree of this size, and no other', async () => {
+    await fc.assert(
       fc.property(places, places, ({ count, place }, other) => {
         const leaves = leavesOf(count);
         const tree = buildMerkleTree(leaves, digest);

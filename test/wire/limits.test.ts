@@ -2,7 +2,8 @@
  * Tests that every size has a limit, which is checked before memory is allocated, and that values at the limit still
  * work.
  */
-import fc, { type Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ByteWriter } from '../../src/base/writer.ts';
 import { concatBytes } from '../../src/base/bytes.ts';
@@ -40,6 +41,7 @@ import {
   signedBy,
   vote,
 } from './build.ts';
+import { sampleSync } from '../../scripts/lib/fixtures/sample.ts';
 
 const reasonOf = (decoded: DecodeResult<unknown>): string =>
   decoded.ok ? 'accepted' : decoded.reason;
@@ -48,7 +50,7 @@ const zeros = (length: number): Uint8Array => new Uint8Array(length);
 const peer = (bytes: Uint8Array): string => reasonOf(decodePeerMessage(bytes, context));
 
 function sampleOf<T>(values: Arbitrary<T>): T {
-  const [value] = fc.sample(values, { numRuns: 1, seed: 7 });
+  const [value] = sampleSync(values, 7, 1);
   if (value === undefined) throw new Error('one sample');
   return value;
 }
@@ -244,8 +246,8 @@ describe('entries', () => {
 describe('M1: the signature covers only the digest of', () => {
   const notSigned = (name: string): string => `the ${name} not match the signed digest`;
 
-  test('the body of a message', () => {
-    fc.assert(
+  test('the body of a message', async () => {
+    await fc.assert(
       fc.property(peerMessages.proof, peerMessages.proof, (one, other) => {
         if (one.kind !== 'proof' || other.kind !== 'proof') throw new Error('proofs');
         fc.pre(one.signed.statement.bodyDigest !== other.signed.statement.bodyDigest);

@@ -1,5 +1,5 @@
 /** Tests that decoded values do not keep the buffer of their frame, which may have megabytes and be a Node `Buffer`. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   decodeClientMessage,
@@ -37,15 +37,16 @@ function expectFree<T>(frame: Buffer, value: T): void {
   }
 }
 
-test('no decoded value is a view of its frame', () => {
+test('no decoded value is a view of its frame', async () => {
   const peers = fc.oneof(...Object.values(peerMessages)).map(encodePeerMessage);
   const clients = fc.oneof(...Object.values(clientMessages)).map(encodeClientMessage);
   const nodes = fc
     .oneof(...Object.values(nodeToClientMessages))
     .map((message) => encodeNodeToClientMessage(message, context.digest));
   const shakes = fc.oneof(...Object.values(handshakeFrames)).map(encodeHandshake);
-  fc.assert(
-    fc.property(peers, clients, nodes, shakes, (...frames) => {
+  await fc.assert(
+    fc.property(peers, clients, nodes, shakes, (one, two, three, four) => {
+      const frames = [one, two, three, four];
       const [peer, client, node, shake] = frames.map(fromSocket) as [
         Buffer,
         Buffer,
@@ -61,8 +62,8 @@ test('no decoded value is a view of its frame', () => {
   );
 });
 
-test('a payload stays a view of its record, and requests stay views of their payload', () => {
-  fc.assert(
+test('a payload stays a view of its record, and requests stay views of their payload', async () => {
+  await fc.assert(
     fc.property(entry, (value) => {
       const record = encodeEntryRecord(value);
       const decoded = decodeEntryRecord(record, context);

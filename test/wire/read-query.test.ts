@@ -1,5 +1,5 @@
 /** Tests which operation the query of a `Read` selects. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../src/base/bytes.ts';
 import { NODE_OPCODES } from '../../src/base/node-codes.ts';
@@ -69,10 +69,10 @@ test('C8: an awaited query wraps only operations that read storage', () => {
   for (const { bytes } of OTHERS) expect(decodeQueuedReadQuery(bytes)).toEqual(MACHINE);
 });
 
-test('no bytes make the decoder throw', () => {
+test('no bytes make the decoder throw', async () => {
   const codes = fc.constantFrom(...Object.values(NODE_OPCODES));
   const property = fc.property(codes, fc.uint8Array({ maxLength: 100 }), (code, rest) => {
     expect(() => decodeReadQuery(Uint8Array.of(code, ...rest))).not.toThrow();
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

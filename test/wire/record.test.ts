@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { electionBaseOf } from '../../src/consensus/model/certificate.ts';
 import {
@@ -37,8 +37,8 @@ test('D1: there is a record type for all durable data', () => {
 });
 
 describe.each(records)('D1: damage to the $name', ({ sample, decode }) => {
-  test('one flipped bit is found at every position', () => {
-    fc.assert(
+  test('one flipped bit is found at every position', async () => {
+    await fc.assert(
       fc.property(sample, fc.nat(), fc.nat({ max: 7 }), ({ bytes }, at, bit) => {
         const damaged = Uint8Array.from(bytes);
         damaged[at % bytes.length] = (damaged[at % bytes.length] as number) ^ (1 << bit);
@@ -49,8 +49,8 @@ describe.each(records)('D1: damage to the $name', ({ sample, decode }) => {
   });
 });
 
-test('D1: damage and another type have different reasons', () => {
-  const value = fc.sample(acceptedRecord, { numRuns: 1, seed: 7 })[0];
+test('D1: damage and another type have different reasons', async () => {
+  const [value] = await fc.sample(acceptedRecord, { numRuns: 1, seed: 7 });
   if (value === undefined) throw new Error('one sample');
   const record = encodeAcceptedRecord(value, context.digest);
   const changed = (at: number, to: number): Uint8Array => record.with(at, to);
@@ -69,8 +69,8 @@ test('D1: damage and another type have different reasons', () => {
   });
 });
 
-test('D1: the header is the same if it is read without the payload', () => {
-  fc.assert(
+test('D1: the header is the same if it is read without the payload', async () => {
+  await fc.assert(
     fc.property(entry, (value) => {
       const record = encodeEntryRecord(value);
       const { header, hash } = value;
@@ -80,8 +80,8 @@ test('D1: the header is the same if it is read without the payload', () => {
   );
 });
 
-test('D1: an entry that was replaced by another one has another hash', () => {
-  fc.assert(
+test('D1: an entry that was replaced by another one has another hash', async () => {
+  await fc.assert(
     fc.property(entry, entry, (one, other) => {
       fc.pre(one.hash !== other.hash);
       const bytes = encodeEntryRecord(other);
@@ -94,8 +94,8 @@ test('D1: an entry that was replaced by another one has another hash', () => {
   );
 });
 
-test('E3: a certified base that does not match its certificate is our bug, and is never written', () => {
-  fc.assert(
+test('E3: a certified base that does not match its certificate is our bug, and is never written', async () => {
+  await fc.assert(
     fc.property(termRecord, anyCertificate, term, epoch, (record, certificate, t, e) => {
       const base = electionBaseOf(certificate);
       const lock = { ...base, position: { ...base.position, hash: hashOf('ee') } };

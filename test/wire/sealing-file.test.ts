@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { portableDigest } from '../../src/crypto/digest.ts';
 import { formatSealingFile, parseSealingFile } from '../../src/wire/sealing-file.ts';
@@ -15,8 +15,8 @@ test('the format stays readable in all later releases', () => {
   expect(sealingKey('one').id).toBe('22a8a9f2');
 });
 
-test('every prefix can be read from the file, which is ASCII', () => {
-  fc.assert(
+test('every prefix can be read from the file, which is ASCII', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (prefix) => {
       const sealing = sealingKeys(prefix, 'one');
       const written = formatSealingFile(sealing, portableDigest);

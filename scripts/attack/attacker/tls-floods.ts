@@ -223,7 +223,7 @@ export function certificateChain(length: number, fillerBytes = 0): TlsIdentity {
   );
   return {
     cert: certificates.map((each) => derToPem('CERTIFICATE', each)).join(''),
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
   };
 }
 

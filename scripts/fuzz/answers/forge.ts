@@ -2,10 +2,11 @@
  * Combinators for false values. A forger keeps most of the true value, because a lie must resemble the honest answers to
  * be compared with them. The types demand a forger for each field and each member of a union.
  */
-import fc from 'fast-check';
+import type { Arbitrary } from 'fast-check';
 import type { DecodeResult } from '../../../src/base/binary.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { Random } from '../../../src/base/random.ts';
+import { sampleSync } from '../../lib/fixtures/sample.ts';
 
 /** Without a true value, a forger invents one. */
 export type Forger<T> = (random: Random, truth?: T) => T;
@@ -108,6 +109,6 @@ export function encoded<T>(
 }
 
 /** Draws from a generator of the codec tests. This suits hashes and signatures, which cannot be nearly true. */
-export function sampled<T>(arbitrary: fc.Arbitrary<T>): Forger<T> {
-  return (random) => fc.sample(arbitrary, { seed: random.u32(), numRuns: 1 })[0] as T;
+export function sampled<T>(arbitrary: Arbitrary<T>): Forger<T> {
+  return (random) => sampleSync(arbitrary, random.u32(), 1)[0] as T;
 }

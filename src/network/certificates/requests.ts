@@ -35,7 +35,7 @@ export async function createCertificateSigningRequest(
   const key = stored === '' ? generateTlsKeyPair().key : stored;
   await makeDirectories(dirname(own), 0o700);
   if (stored === '') await writePem(own, key);
-  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'pem' }) as string;
+  const publicKey = createPublicKey(key).export({ type: 'spki', format: 'pem' });
   return createCertificateRequest({ subject: name, hosts, publicKey }, key);
 }
 

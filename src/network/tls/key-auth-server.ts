@@ -49,6 +49,6 @@ function throwawayCertificate(): { readonly cert: string; readonly key: string }
   const signature = der('bits', Uint8Array.of(0), sign(null, body, privateKey));
   return {
     cert: derToPem('CERTIFICATE', der('sequence', body, algorithm, signature)),
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
   };
 }

@@ -42,7 +42,7 @@ const NAME = /^(spiffe:\/\/[\w.-]+(?:\/[\w.-]+)*)\/(node|client)\/([\w.-]+)$/u;
  */
 const ALTERNATIVE_NAME = /([^:]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/gy;
 
-/** For a malformed extension, Node 20 gives null, although its types do not say so, and Node 24 throws. */
+/** For a malformed extension, Node.js throws. */
 function formatAlternativeNames(certificate: X509Certificate): string {
   try {
     return certificate.subjectAltName ?? '';

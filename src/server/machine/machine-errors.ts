@@ -31,7 +31,7 @@ function watchProcess(): void {
       return true;
     },
   });
-  // Also wraps `queueMicrotask`, because Node.js before version 24 loses the async context of a microtask that throws.
+  // Also wraps `queueMicrotask`, because Bun loses the async context of a microtask that throws.
   // A proxy keeps the function's properties, without which Jest would delete it when it removes its fake timers.
   globalThis.queueMicrotask = new Proxy(queueMicrotask, {
     apply: (queue, _, [callback]: [() => void]) => {

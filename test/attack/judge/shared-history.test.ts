@@ -1,5 +1,5 @@
 /** Gives the check of shared keys histories with each kind of harm, and honest ones. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { LoadAnswer } from '../../../scripts/attack/load/history.ts';
 import {
@@ -127,14 +127,14 @@ test('an answer may show a write whose outcome is unknown, but a false answer be
 
 const COMMANDS = [ONE, TWO, BOTH, increment, acquire('ana'), release, get('a'), get('lock'), scan];
 
-test('no honest history has a false answer, however its operations overlap, and whichever get no answer', () => {
+test('no honest history has a false answer, however its operations overlap, and whichever get no answer', async () => {
   const step = fc.record({
     command: fc.constantFrom(...COMMANDS),
     before: fc.nat(40),
     after: fc.nat(40),
     isUnanswered: fc.nat(15).map((drawn) => drawn === 7),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20, size: 'max' }), (steps) => {
       const all = steps.map(({ command, before, after, isUnanswered }, at) => {
         const earlier = steps.slice(0, at).map((one) => one.command);

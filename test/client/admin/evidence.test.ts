@@ -1,5 +1,5 @@
 /** V1: a client shows only valid evidence as proven, whichever node served it, and the rest separately. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { EvidenceChecker, verifyEvidence } from '../../../src/client/admin/evidence-proof.ts';
@@ -53,8 +53,8 @@ const plans: fc.Arbitrary<EvidencePlan> = fc.record({
 });
 
 describe('a line of a file', () => {
-  test('proves its content to anybody with the genesis document', () => {
-    fc.assert(
+  test('proves its content to anybody with the genesis document', async () => {
+    await fc.assert(
       fc.property(plans, (plan) => {
         const body = make(plan);
         const verdict = verifyEvidence(lineOf(body), genesis, DEPS);
@@ -69,10 +69,10 @@ describe('a line of a file', () => {
     );
   });
 
-  test('is refused if any character is changed', () => {
+  test('is refused if any character is changed', async () => {
     const checker = new EvidenceChecker(genesis, DEPS);
     const changes = fc.record({ plan: plans, at: fc.nat(), to: fc.integer({ min: 0, max: 127 }) });
-    fc.assert(
+    await fc.assert(
       fc.property(changes, ({ plan, at, to }) => {
         const line = lineOf(make(plan));
         const place = at % line.length;
@@ -85,9 +85,9 @@ describe('a line of a file', () => {
     );
   });
 
-  test('is refused if any byte of its content is changed, even with matching fields', () => {
+  test('is refused if any byte of its content is changed, even with matching fields', async () => {
     const checker = new EvidenceChecker(genesis, DEPS);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), (at, by) => {
         const body = make();
         const bytes = encodeEvidence(body);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LivenessMonitor } from '../../../src/client/connection/liveness.ts';
 import { clusterWithSession } from '../fake-cluster.ts';
@@ -41,12 +41,12 @@ class Link {
 }
 
 describe('L8', () => {
-  test('every client gives a silent connection up within 30 s, after at most one probe', () => {
+  test('every client gives a silent connection up within 30 s, after at most one probe', async () => {
     const traffic = fc.constantFrom(BROWSER, NODE, { ...NODE, bufferedBytes: 1_000_000 });
     const asked = fc.option(fc.nat(30_000));
     // A hidden tab ticks once a second.
     const tick = fc.integer({ min: 25, max: 1_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(traffic, asked, tick, (kind, askedAfterMs, tickMs) => {
         const link = new Link(kind);
         expect(link.wait(60_000, askedAfterMs, tickMs)).toBeLessThanOrEqual(30_000);

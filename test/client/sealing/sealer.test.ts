@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fromHex, toHex, utf8 } from '../../../src/base/bytes.ts';
 import { isSealed } from '../../../src/base/sealed-value.ts';
@@ -23,9 +23,9 @@ test('the format of sealed values stays readable in all later releases', () => {
   expect(sealer.open(key, fromHex(sealed) as Uint8Array)).toEqual(utf8('kia ora'));
 });
 
-test('seals the values of keys below the prefix, and no others', () => {
+test('seals the values of keys below the prefix, and no others', async () => {
   const sealer = sealerOf(acme);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (value) => {
       const sealed = sealer.seal(key, value);
       expect(isSealed(sealed)).toBe(true);

@@ -3,7 +3,7 @@
  * `not-applied` never. The network loses, duplicates and reorders frames. Links break, nodes restart, leaders fail,
  * clients give up or restart with a clock that was set back, and other processes share their key.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { TangaroaError } from '../../../src/client/errors.ts';
@@ -109,7 +109,7 @@ async function run(
 test('C2, M3: exactly once, whatever the network does', async () => {
   let acknowledged = 0;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(),
       fc.constantFrom(0, 5, 20, 40),
       fc.array(step, { minLength: 1, maxLength: 25 }),

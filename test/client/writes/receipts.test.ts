@@ -2,7 +2,7 @@
  * R2: tests that a client gets valid receipts despite faulty nodes, and otherwise reports what is known about the
  * write.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -264,7 +264,7 @@ test('if the client is closed or the caller aborts, the error says that the writ
 
 test('R2: despite loss, delay and duplication, every receipt is valid', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.nat(2_147_483_645), async (seed) => {
+    fc.property(fc.nat(2_147_483_645), async (seed) => {
       const cluster = new FakeCluster();
       const { clock } = cluster;
       let state = seed + 1;

@@ -1,5 +1,5 @@
 /** C3: tests that the client needs f+1 replies of different voters in one epoch, with every field equal. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   countReply,
@@ -115,7 +115,7 @@ describe('C3', () => {
     expect(third?.agreed?.signed.signer).toBe('n2');
   });
 
-  test('C3: the client accepts only true results, whatever f faulty nodes send, in any order', () => {
+  test('C3: the client accepts only true results, whatever f faulty nodes send, in any order', async () => {
     const truth = 7 as LogIndex;
     const index = fc.constantFrom(truth, 8 as LogIndex, 9 as LogIndex);
     const honest = fc
@@ -125,8 +125,8 @@ describe('C3', () => {
       fc.tuple(fc.constantFrom('a', 'b'), index).map(([id, said]) => reply(id, { index: said })),
       { maxLength: 12 },
     );
-    const order = fc.infiniteStream(fc.boolean());
-    fc.assert(
+    const order = fc.iterator(fc.boolean(), { minLength: Infinity });
+    await fc.assert(
       fc.property(honest, lies, order, (truths, untruths, coin) => {
         const mixed: ClientReply[] = [];
         const [left, right] = [[...truths], [...untruths]];

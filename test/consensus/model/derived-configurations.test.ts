@@ -1,5 +1,5 @@
 /** G7, G9, G10: nodes derive configurations without an administrator. Each must be valid, or every leader would crash. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import {
@@ -35,9 +35,9 @@ function derivedFrom(present: Configuration, leader: NodeId): readonly Configura
   );
 }
 
-test('G7, G9, G10: every configuration that nodes derive from a valid one, in one or two steps, is valid', () => {
+test('G7, G9, G10: every configuration that nodes derive from a valid one, in one or two steps, is valid', async () => {
   const kinds = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(accepted, (present) => {
       const leader = present.voters[0] as NodeId;
       const first = derivedFrom(present, leader);
@@ -52,8 +52,8 @@ test('G7, G9, G10: every configuration that nodes derive from a valid one, in on
   expect(kinds.size).toBe(2);
 });
 
-test('A11: new voters, and a standby that replaces a dead or convicted voter, keep the version', () => {
-  fc.assert(
+test('A11: new voters, and a standby that replaces a dead or convicted voter, keep the version', async () => {
+  await fc.assert(
     fc.property(accepted, (present) => {
       for (const next of derivedFrom(present, present.voters[0]!))
         expect(next.machineVersion).toBe(present.machineVersion);

@@ -1,5 +1,5 @@
 /** Section 1: tests the properties of quorums and blocking sets, under both fault models. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { NodeId } from '../../../src/consensus/model/ids.ts';
@@ -39,8 +39,8 @@ describe.each(MODELS)('%s', (_, faults) => {
     for (const n of SIZES) expect(blockingSetSize(n, faults)).toBe(faults(n) + 1);
   });
 
-  test('the fault model decides how many signers are enough', () => {
-    fc.assert(
+  test('the fault model decides how many signers are enough', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...SIZES),
         fc.integer({ min: 0, max: limits.votersMax }),
@@ -56,8 +56,8 @@ describe.each(MODELS)('%s', (_, faults) => {
     );
   });
 
-  test('the values are the highest that a quorum, and a blocking set, has reached', () => {
-    fc.assert(
+  test('the values are the highest that a quorum, and a blocking set, has reached', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(20), { minLength: 1, maxLength: limits.votersMax }), (values) => {
         const voters = setOf(values.length);
         const reaching = (value: number): ReadonlySet<NodeId> =>

@@ -1,5 +1,5 @@
 /** S4, C2: a pool limits the requests of each client, and returns only as many as fit into a message. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { FinishedRequest } from '../../../src/consensus/core.ts';
@@ -81,7 +81,7 @@ const step = fc.oneof(
   fc.record({ type: fc.constantFrom('term' as const, 'forget' as const, 'drop' as const) }),
 );
 
-test('S4: the pool returns the same requests as a full search would: in turn, within limits, and no request twice in a term', () => {
+test('S4: the pool returns the same requests as a full search would: in turn, within limits, and no request twice in a term', async () => {
   interface Kept {
     readonly request: ClientRequest;
     readonly own: boolean;
@@ -92,7 +92,7 @@ test('S4: the pool returns the same requests as a full search would: in turn, wi
   const sum = (requests: readonly ClientRequest[], beside: number): number =>
     requests.reduce((total, { bytes }) => total + bytes.length + beside, 0);
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const pool = new RequestPool(SELF, 1e9, 4);
       let kept: Kept[] = [];
@@ -212,8 +212,8 @@ describe('C2, L2: an executed request', () => {
     expect(news(pool, 1, 600)).toEqual([true, false]);
   });
 
-  test('needs memory for at most a window of each client', () => {
-    fc.assert(
+  test('needs memory for at most a window of each client', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.nat(255), { minLength: 1, maxLength: 600 }), (steps) => {
         const pool = poolOf();
         let floor = 0;

@@ -2,7 +2,7 @@
  * Tests agreement, durability and progress under random faults. The simulator does the same with whole nodes and with
  * traitors.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { certifiedPosition } from '../../../src/consensus/model/certificate.ts';
@@ -38,14 +38,16 @@ function run(seed: number, size: number): void {
 
 const seeds = fc.integer({ min: 0, max: 2 ** 31 });
 
-test('D1, N2, N4, S3: all nodes execute the same requests, and all of them', () => {
-  fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 4 });
+test('D1, N2, N4, S3: all nodes execute the same requests, and all of them', async () => {
+  await fc.assert(fc.property(seeds, fc.constantFrom(1, 3, 4, 4, 5, 7), run), { numRuns: 4 });
 });
 
 test(
   'D1, N2, N4, S3: all nodes execute all requests in the same order, for many seeds',
   { tags: 'long', timeout: 600_000 },
-  () => {
-    fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), { numRuns: sized(20, 100) });
+  async () => {
+    await fc.assert(fc.property(seeds, fc.integer({ min: 1, max: 7 }), run), {
+      numRuns: sized(20, 100),
+    });
   },
 );

@@ -1,5 +1,5 @@
 /** W24: the queue recovers from a pause under any load that it served before, in simulated time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { CallQueue } from '../../../src/etcd/api/state/call-queue.ts';
@@ -79,7 +79,7 @@ const load = fc.record({
 
 test('W24: a load that had no failure before a pause has none a few deadlines after it', async () => {
   await fc.assert(
-    fc.asyncProperty(load, async ({ programs, slots, serviceMs, pauseMs }) => {
+    fc.property(load, async ({ programs, slots, serviceMs, pauseMs }) => {
       const server = new PausableServer(slots, serviceMs);
       let failures = 0;
       const running = programs.map(({ workers, connections, deadlinePercent }) => {

@@ -2,7 +2,7 @@
  * Tests that a message that is encoded in pages has the same bytes as a whole one, in protobuf and in JSON, whether it
  * is kept or read again.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ChunkedMessageEncoder } from '../../../src/etcd/api/grpc/encode.ts';
 import { messageToJson } from '../../../src/etcd/api/messages/json.ts';
@@ -45,7 +45,7 @@ function portionsOf(succeeded: boolean, ranges: readonly Range[]): ChunkedMessag
 test('a message has the same bytes, however it is split into pages', async () => {
   const share = { add: () => undefined, give: () => undefined, isScarce: false };
   await fc.assert(
-    fc.asyncProperty(fc.boolean(), fc.array(range, { maxLength: 3 }), async (succeeded, ranges) => {
+    fc.property(fc.boolean(), fc.array(range, { maxLength: 3 }), async (succeeded, ranges) => {
       const responses = ranges.map(({ pages, count }) => ({
         response_range: { kvs: pages.flat(), count },
       }));

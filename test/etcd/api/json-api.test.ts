@@ -116,7 +116,7 @@ test('a WebSocket has one message for each request and each answer', async () =>
   const socket = new WebSocket(`ws://${stage.server.address}/v3/watch`);
   const heard = on(socket, 'message');
   const next = async (): Promise<unknown> => {
-    const { value } = (await heard.next()) as { readonly value: readonly [Buffer, boolean] };
+    const value = (await heard.next()).value as [Buffer, boolean];
     expect(value[1]).toBe(false);
     return fromWire(JSON.parse(value[0].toString()));
   };

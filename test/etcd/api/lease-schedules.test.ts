@@ -1,7 +1,7 @@
 /**
  * W6: tests servers that pause, and clients that renew or stop at any time. No lease may expire early or stay forever.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { LeaseExpirer } from '../../../src/etcd/api/lease/expirer.ts';
 import { CommandProposer } from '../../../src/etcd/api/state/proposer.ts';
@@ -21,7 +21,7 @@ const second = fc.record({
 
 test('W6: in any schedule, an abandoned lease expires, and no lease expires early', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(second, { maxLength: 25 }), async (seconds) => {
+    fc.property(fc.array(second, { maxLength: 25 }), async (seconds) => {
       const node = await MemoryNode.open();
       const state = node.openState();
       const cluster = new CommandProposer(node.client, state);

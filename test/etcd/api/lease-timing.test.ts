@@ -2,7 +2,7 @@
  * W6: real expirers run on a virtual clock, against a table of leases. The table has no client, so `test/sim/leases`
  * tests what an empty command does to reads (C6).
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base/random.ts';
 import { etcdError } from '../../../src/etcd/api/errors.ts';
@@ -221,7 +221,7 @@ const situations = fc.record({
 
 test('W6: at any distance and in any outage, a renewed lease lives, and another ends soon after its TTL', async () => {
   await fc.assert(
-    fc.asyncProperty(situations, async (situation) => {
+    fc.property(situations, async (situation) => {
       const table = await new LeaseTable(situation).runUntil(140_000);
       expect(Math.min(...table.leases.map(lateMsOf))).toBeGreaterThanOrEqual(0);
       expect(Math.max(...table.lateMs)).toBeLessThanOrEqual(lateMsMax(situation));

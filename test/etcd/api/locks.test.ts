@@ -1,5 +1,5 @@
 /** W25: locks under retries and cancellations, and the server's copy of their queues. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { CALL_CANCELLED, etcdError } from '../../../src/etcd/api/errors.ts';
@@ -330,7 +330,7 @@ const step = fc.record({
 
 test('W25: in any schedule of retries, a holder has the oldest key, and nobody is told that a living lease expired', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 25, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 25, size: 'max' }), async (steps) => {
       using server = await EtcdServicesFixture.open();
       await server.grantAll(upTo(3));
       const calls = new Map<number, ReturnType<typeof lock>>();

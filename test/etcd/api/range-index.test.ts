@@ -1,14 +1,14 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { END_OF_KEYS, RangeIndex } from '../../../src/etcd/api/watch/range-index.ts';
 
 const key = fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\u00ff'), maxLength: 2 });
 const range = fc.record({ start: key, end: fc.oneof(key, fc.constant(END_OF_KEYS)) });
 
-test('W22: after any additions and deletions, the index finds exactly the ranges that contain a key', () => {
+test('W22: after any additions and deletions, the index finds exactly the ranges that contain a key', async () => {
   const steps = fc.array(fc.tuple(range, key), { maxLength: 200, size: 'max' });
-  fc.assert(
-    fc.property(steps, fc.infiniteStream(fc.nat()), (changes, priorities) => {
+  await fc.assert(
+    fc.property(steps, fc.iterator(fc.nat(), { minLength: Infinity }), (changes, priorities) => {
       const index = new RangeIndex<string>(() => priorities.next().value as number);
       const model = new Map<string, (typeof changes)[number][0]>();
       for (const [changed, asked] of changes) {

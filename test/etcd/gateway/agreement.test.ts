@@ -2,7 +2,7 @@
  * W19: tests what the answers of several nodes prove. Three honest nodes run the real machine, and have applied
  * different parts of the log. The fourth one lies.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { VoterQueryResult } from '../../../src/client/reads/polls.ts';
 import type { EtcdCommand } from '../../../src/etcd/machine/command.ts';
@@ -125,7 +125,7 @@ const shown = (writes: readonly KeyWrite[]): readonly object[] =>
 
 test('W19: a state is one that the cluster has reached, and not before that of the slowest honest node', async () => {
   await fc.assert(
-    fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
+    fc.property(clusters, async ({ commands, ahead, ...rest }) => {
       const asked = await askAll(commands, ahead, () => ({ type: 'state' }));
       const { revision, index } = firstOf(asked, rest, agreedRevision);
       expect(revision).toBeGreaterThanOrEqual(asked.slowest);
@@ -137,7 +137,7 @@ test('W19: a state is one that the cluster has reached, and not before that of t
 
 test('W19: a single key is shown as it was at the revision that the answer names', async () => {
   await fc.assert(
-    fc.asyncProperty(clusters, names, async ({ commands, ahead, ...rest }, name) => {
+    fc.property(clusters, names, async ({ commands, ahead, ...rest }, name) => {
       const question = {
         type: 'range',
         keys: singleKey(name),
@@ -174,7 +174,7 @@ const lists = fc.record({
 
 test('W19: all nodes that have reached a revision show the same range at it, however far ahead they are', async () => {
   await fc.assert(
-    fc.asyncProperty(clusters, lists, async ({ commands, ahead, ...rest }, list) => {
+    fc.property(clusters, lists, async ({ commands, ahead, ...rest }, list) => {
       const queryAt = (revision: number): RangeQuery & { readonly at: WriteId } => ({
         type: 'range',
         at: endOfRevision(revision),
@@ -203,7 +203,7 @@ const history = (revision: number): EtcdDataQuery & { readonly type: 'history' }
 
 test('W19: the history is complete up to its revision, and up to the log entry that it names', async () => {
   await fc.assert(
-    fc.asyncProperty(clusters, async ({ commands, ahead, ...rest }) => {
+    fc.property(clusters, async ({ commands, ahead, ...rest }) => {
       const asked = await askAll(commands, ahead, history);
       const { history: found, followed } = firstOf(asked, rest, agreedHistory);
       const all = await asked.node.ask(history(asked.slowest));
@@ -218,7 +218,7 @@ test('W19: the history is complete up to its revision, and up to the log entry t
 
 test('W19: answers of all honest nodes prove how far the history was followed, although one node lies', async () => {
   await fc.assert(
-    fc.asyncProperty(clusters, async ({ commands, ahead, lie, order }) => {
+    fc.property(clusters, async ({ commands, ahead, lie, order }) => {
       const asked = await askAll(commands, ahead, history);
       const all = [...asked.truth, distortAnswer(asked.truth, lie)];
       const { followed } = agreedHistory(

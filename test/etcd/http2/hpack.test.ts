@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import {
@@ -91,9 +91,9 @@ test.each([
   expect(read).toEqual(expected);
 });
 
-test('written headers are read again', () => {
+test('written headers are read again', async () => {
   const value = fc.string({ maxLength: 300, unit: 'binary-ascii' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(fc.stringMatching(/^[a-z-]{1,20}$/u), value), (headers) => {
       const read = new HpackDecoder().read(encodeHpackHeaders(headers));
       expect(read).toEqual({ headers: Object.entries(headers), isTooLong: false });
@@ -101,7 +101,7 @@ test('written headers are read again', () => {
   );
 });
 
-test('a block may be split anywhere, also in a header that is too long', () => {
+test('a block may be split anywhere, also in a header that is too long', async () => {
   const most = limits.http2HeadersBytesMax;
   const length = fc.constantFrom(0, 1, 126, 127, 5_000, most - 100, most + 1, 2 * most);
   const header = fc.record({ name: fc.constantFrom(1, 200, most + 1), value: length });
@@ -121,7 +121,7 @@ test('a block may be split anywhere, also in a header that is too long', () => {
       return String(error);
     }
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(block, { maxLength: 4 }), (blocks) => {
       const [whole, parts] = [new HpackDecoder(), new HpackDecoder()];
       for (const { headers, cuts } of blocks) {

@@ -3,7 +3,7 @@ import { connect, type ClientHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { duplexPair, type Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { serveHttp2 } from '../../../src/etcd/http2/accept.ts';
 import { encodeHpackHeaders } from '../../../src/etcd/http2/hpack.ts';
@@ -44,7 +44,7 @@ test('every byte in Huffman code, and bodies of any size, are read correctly', a
     },
   );
   await fc.assert(
-    fc.asyncProperty(bytes, fc.nat(300_000), async (text, length) => {
+    fc.property(bytes, fc.nat(300_000), async (text, length) => {
       const x = Buffer.from(text).toString('latin1').trim();
       const stream: ClientHttp2Stream = client.request({ ':method': 'POST', x });
       const trailers = once(stream, 'trailers');

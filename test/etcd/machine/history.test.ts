@@ -2,7 +2,7 @@
  * Runs random commands on the machine and on a simple model of etcd. Both must agree at every revision, before and
  * after sweeps.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import type { OrderRelation } from '../../../src/base/transaction.ts';
@@ -122,7 +122,7 @@ function tryOn(model: EtcdModel, ordered: EtcdCommand): void {
 
 test('W2 to W5: the machine and a simple model agree at every remaining revision', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 8 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 8 }), async (steps) => {
       const etcd = await EtcdMachineFixture.open();
       const model = new EtcdModel();
       for (const { commands, compact, isSweeping } of steps) {

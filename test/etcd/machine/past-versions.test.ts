@@ -1,5 +1,5 @@
 /** W3: tests reads of keys at old revisions. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { EtcdQuery } from '../../../src/etcd/machine/query.ts';
 import type { KeySelector } from '../../../src/etcd/machine/write.ts';
@@ -42,7 +42,7 @@ test('W3, W7: the answer is the same without marks, and for a query in the log',
   );
   const commands = fc.array(command, { minLength: 60, maxLength: 200 });
   await fc.assert(
-    fc.asyncProperty(commands, fc.double({ min: 0, max: 1, noNaN: true }), async (all, part) => {
+    fc.property(commands, fc.double({ min: 0, max: 1, noNaN: true }), async (all, part) => {
       const etcd = await EtcdMachineFixture.open();
       await etcd.runAll(all);
       const { revision } = await etcd.ask({ type: 'state' });

@@ -1,5 +1,5 @@
 /** W26: in every state, each sweep, end of a lease, count and page does a part of its work. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { assert } from '../../../src/base/assert.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -106,7 +106,7 @@ const world = fc.record({
 
 test('W26: after any commands, every lease can be listed and ended, and compaction frees the space', async () => {
   const most = { pages: 0, ends: 0, sweeps: 0 };
-  const property = fc.asyncProperty(world, async ({ seed, format, limitedFrom, sizes }) => {
+  const property = fc.property(world, async ({ seed, format, limitedFrom, sizes }) => {
     const random = new Random(seed);
     const etcd = await EtcdMachineFixture.openUnchecked(format, {
       ...ETCD_MACHINE_SIZES,

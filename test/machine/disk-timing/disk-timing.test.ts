@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -22,7 +22,7 @@ async function expectAgreement(log: Log, machine: RawMachine, seed: number): Pro
 function checkRandomLogs(machine: RawMachine, numRuns: number): Promise<void> {
   const seeds = fc.noBias(fc.noShrink(fc.nat()));
   const agree = (seed: number) => expectAgreement(randomLog(seed), machine, seed);
-  return fc.assert(fc.asyncProperty(seeds, agree), { numRuns });
+  return fc.assert(fc.property(seeds, agree), { numRuns });
 }
 
 function logOf(...commands: Command[]): Log {

@@ -1,5 +1,5 @@
 /** C16: tests the records that are held for scans against a plain array. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   RecentChangesTable,
@@ -48,14 +48,14 @@ function wantedOf(changes: Iterable<RecentChange>, { start, end, moment, after }
     }));
 }
 
-test('C16: what is held for a scan has no gap and the order of the log, whatever other scans ask', () => {
+test('C16: what is held for a scan has no gap and the order of the log, whatever other scans ask', async () => {
   const step = fc.record({
     names: fc.array(fc.nat(7), { maxLength: 4 }),
     query: fc.tuple(fc.constantFrom('a', 'b'), fc.nat(3), fc.nat(4), fc.nat(4), fc.nat(6)),
     forgets: fc.nat(9),
   });
   const steps = fc.array(step, { maxLength: 100, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(
       steps,
       fc.constantFrom(2, 16, 9_000),

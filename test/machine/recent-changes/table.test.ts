@@ -1,5 +1,5 @@
 /** C16: tests the table against a plain array. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { compareBytes, prefixRange, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -41,8 +41,8 @@ const steps = fc.record({
   query: fc.record({ start: keys, end: fc.option(keys), back: fc.nat(20) }),
 });
 
-test('C16: a read yields exactly the changes of its range, and a record is true or missing', () => {
-  fc.assert(
+test('C16: a read yields exactly the changes of its range, and a record is true or missing', async () => {
+  await fc.assert(
     fc.property(fc.array(steps, { maxLength: 80, size: 'max' }), (all) => {
       const table = new RecentChangesTable(SMALL);
       const array: RecentChange[] = [];

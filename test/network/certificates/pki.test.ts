@@ -1,10 +1,5 @@
 /** Tests the certificates that a cluster makes: their purposes, and how a node gets and renews its own. */
-import {
-  generateKeyPairSync,
-  webcrypto,
-  X509Certificate,
-  type KeyPairKeyObjectResult,
-} from 'node:crypto';
+import { generateKeyPairSync, webcrypto, X509Certificate, type KeyObject } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -177,9 +172,12 @@ it("the root answers a node's request, and no secret leaves the node", async () 
 });
 
 /** A root made by another program. Its certificate names its key in another way. */
-async function foreignRoot(pair: KeyPairKeyObjectResult, uri: string): Promise<CertificateAndKey> {
-  const key = pair.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
-  const publicKey = pair.publicKey.export({ type: 'spki', format: 'pem' }) as string;
+async function foreignRoot(
+  pair: Record<'publicKey' | 'privateKey', KeyObject>,
+  uri: string,
+): Promise<CertificateAndKey> {
+  const key = pair.privateKey.export({ type: 'pkcs8', format: 'pem' });
+  const publicKey = pair.publicKey.export({ type: 'spki', format: 'pem' });
   const order = {
     type: 'root',
     subject: 'Company CA',

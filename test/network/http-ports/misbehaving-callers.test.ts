@@ -5,7 +5,7 @@
  */
 import { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { ActiveCalls } from '../../../src/etcd/api/active-calls.ts';
 import { sized, TEST_SEED } from '../../support/size.ts';
@@ -154,24 +154,20 @@ async function checkPorts(numRuns: number): Promise<void> {
     ).length;
   };
   const CALLERS = fc.array(CALLER, { minLength: 1, maxLength: 3 });
-  const property = fc.asyncProperty(
-    fc.constantFrom(...PORT_KINDS),
-    CALLERS,
-    async (kind, callers) => {
-      const port = ports.get(kind)!;
-      const callsBefore = entered.calls.length;
-      const connections = callers.map((caller) => misbehave(port, caller, bytesOf(kind, caller)));
-      await expectServed(port, port.request);
-      await Promise.all(connections.map((connection, at) => leave(connection, callers[at]!)));
-      await expect.poll(held, { message: 'everything comes back' }).toEqual(NOTHING_HELD);
-      expect(earlyAnswers(), 'answers behind an unread one').toBe(0);
-      if (
-        port.isSecure &&
-        callers.every(({ identity }) => identity !== 'writer' && identity !== 'reader')
-      )
-        expect(entered.calls.length - callsBefore, 'only the honest call counts').toBe(1);
-    },
-  );
+  const property = fc.property(fc.constantFrom(...PORT_KINDS), CALLERS, async (kind, callers) => {
+    const port = ports.get(kind)!;
+    const callsBefore = entered.calls.length;
+    const connections = callers.map((caller) => misbehave(port, caller, bytesOf(kind, caller)));
+    await expectServed(port, port.request);
+    await Promise.all(connections.map((connection, at) => leave(connection, callers[at]!)));
+    await expect.poll(held, { message: 'everything comes back' }).toEqual(NOTHING_HELD);
+    expect(earlyAnswers(), 'answers behind an unread one').toBe(0);
+    if (
+      port.isSecure &&
+      callers.every(({ identity }) => identity !== 'writer' && identity !== 'reader')
+    )
+      expect(entered.calls.length - callsBefore, 'only the honest call counts').toBe(1);
+  });
   // A leak would fail all later runs, so counterexamples are not shrunk.
   await fc.assert(property, { numRuns, endOnFailure: true }).catch((cause: unknown) => {
     const command = 'npx vitest run -c test/vitest.config.ts misbehaving-callers';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
@@ -100,13 +100,13 @@ describe("L2: the share of a node's time that each client gets", () => {
     expect(node.scheduler.waitMs(alice)).toBeGreaterThan(0);
   });
 
-  test('some client is always served, and no client starves', () => {
+  test('some client is always served, and no client starves', async () => {
     const step = fc.record({
       client: fc.nat(5),
       us: fc.nat(1_000_000),
       turns: fc.nat(30),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const node = new Node(LATE);
         const some = clients.slice(0, 6);

@@ -1,5 +1,5 @@
 /** C9: compares the index of watchers with a plain list. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { prefixRange, utf8 } from '../../../src/base/bytes.ts';
 import { WatchIndex, type IndexedWatcher } from '../../../src/replica/clients/watch-index.ts';
@@ -14,8 +14,8 @@ const key = fc.string({ unit: fc.constantFrom('\0', 'a'), maxLength: 3 });
 /** Adds a watcher, or deletes the one at a position. */
 const change = fc.oneof(fc.record({ name: key, isPrefix: fc.boolean() }), fc.nat(20));
 
-test('C9: a write finds the watchers of its key and its prefixes, and no deleted one', () => {
-  fc.assert(
+test('C9: a write finds the watchers of its key and its prefixes, and no deleted one', async () => {
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 80, size: 'max' }), key, (changes, written) => {
       const index = new WatchIndex<Watcher>(12_345);
       const all: Watcher[] = [];

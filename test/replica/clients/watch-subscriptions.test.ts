@@ -2,7 +2,7 @@
 import { memoryUsage } from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { compareBytes, concatBytes, prefixRange, utf8 } from '../../../src/base/bytes.ts';
 import { limits } from '../../../src/base/limits.ts';
@@ -323,7 +323,7 @@ test('C9: a voter reads again after each write in a range, and prefixes cost no 
   const byte = fc.constantFrom(0, 1, 0xfe, 0xff);
   const key = fc.array(byte, { maxLength: 3 });
   await fc.assert(
-    fc.asyncProperty(key, fc.option(key), key, async (from, to, written) => {
+    fc.property(key, fc.option(key), key, async (from, to, written) => {
       const [start, end, wrote] = [from, to, written].map(
         (bytes) => bytes && Uint8Array.from(bytes),
       );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { limits } from '../../../src/base/limits.ts';
 import { utf8 } from '../../../src/base/bytes.ts';
@@ -43,14 +43,14 @@ function state(count: number, bytes: number): StateRecord[] {
 }
 
 describe('K1: a state in parts', () => {
-  test('has all records in order, however large they are', () => {
+  test('has all records in order, however large they are', async () => {
     const record = fc.tuple(
       fc.uint8Array({ minLength: 1, maxLength: 40 }),
       fc
         .oneof(fc.nat({ max: 200 }), fc.nat({ max: 3 * limits.snapshotPartBytesMax }))
         .map((length) => new Uint8Array(length).fill(length)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(record, { maxLength: 12 }), (records) => {
         const parts = partsOf(records);
         expect(plain(recordsOf(parts))).toEqual(plain(records));

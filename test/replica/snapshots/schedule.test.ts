@@ -1,5 +1,5 @@
 /** K1, B1: the committed log alone decides after which entries snapshots are due. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/consensus/model/entry.ts';
 import { SnapshotSchedule } from '../../../src/replica/snapshots/schedule.ts';
@@ -91,7 +91,7 @@ test('K1: the marks count from the newest snapshot that has a checkpoint entry, 
 test('K1: a node that has restarted finds the same marks as one that has not, whatever the leader ordered', async () => {
   const step = fc.tuple(fc.integer({ min: 1, max: 60 }), fc.option(fc.nat(20), { freq: 2 }));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, pick) => {
+    fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), async (steps, pick) => {
       const log = new Log();
       const running = log.start();
       const nameable: (number | null)[] = [null];

@@ -1,5 +1,5 @@
 /** K1: tests that a snapshot for a backup reads only changed data, and equals one that reads everything. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '../../../src/base/bytes.ts';
 import { SnapshotChunker } from '../../../src/replica/snapshots/parts.ts';
@@ -27,7 +27,7 @@ const writes = fc.array(write, { maxLength: 8 });
 test('nodes agree on snapshots, whatever is written between them, during one, or while one waits', async () => {
   const step = fc.record({ before: writes, whileWaiting: fc.option(writes), during: writes });
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 1, maxLength: 6 }), async (steps) => {
       const node = new SnapshotBuilderFixture();
       for (const { before, whileWaiting, during } of steps) {
         for (const { key, value } of before) node.write(key, value);

@@ -1,5 +1,5 @@
 /** A10: tests whose names of state machines stop a node, and whose do not. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { equalBytes } from '../../../src/base/bytes.ts';
 import type { Configuration } from '../../../src/consensus/model/configuration.ts';
@@ -64,21 +64,24 @@ test.each([
   expect(node.reassigned).toEqual(['other-1']);
 });
 
-test.each([4, 7, 10])('A10: f liars of %i voters stop no node, even with all standbys', (count) => {
-  const liars = [...names('v', faultsTolerated(count)), 's1', 's2'];
-  const claims = fc.tuple(
-    fc.constantFrom(...names('v', count), ...liars),
-    fc.constantFrom('own-1', 'other-1', 'key-value'),
-  );
-  fc.assert(
-    fc.property(fc.array(claims, { minLength: 30 }), (all) => {
-      const node = start(count);
-      for (const [id, name] of all) node.hear(id, liars.includes(id) ? name : 'own-1');
-      return !node.isStopped();
-    }),
-    { numRuns: 20 },
-  );
-});
+test.each([4, 7, 10])(
+  'A10: f liars of %i voters stop no node, even with all standbys',
+  async (count) => {
+    const liars = [...names('v', faultsTolerated(count)), 's1', 's2'];
+    const claims = fc.tuple(
+      fc.constantFrom(...names('v', count), ...liars),
+      fc.constantFrom('own-1', 'other-1', 'key-value'),
+    );
+    await fc.assert(
+      fc.property(fc.array(claims, { minLength: 30 }), (all) => {
+        const node = start(count);
+        for (const [id, name] of all) node.hear(id, liars.includes(id) ? name : 'own-1');
+        return !node.isStopped();
+      }),
+      { numRuns: 20 },
+    );
+  },
+);
 
 test('A10: a liar cannot keep a wrong node running, or choose the name that it stores', async () => {
   const node = start(4);

@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { ReadRepeatPolicy } from '../../../src/client/reads/repeat-policy.ts';
 import { sampled, sized } from '../../support/size.ts';
@@ -43,7 +43,7 @@ async function expectToRecover(load: DisturbedLoad): Promise<void> {
 describe('a minute after a burst, a pause or a peak, no call fails, and calls cost as much as before', () => {
   test('drawn loads', { timeout: 3_600_000 }, async () => {
     const loads = fc.noShrink(fc.noBias(fc.nat())).map(drawDisturbedLoad);
-    await fc.assert(fc.asyncProperty(loads, expectToRecover), { numRuns: sized(4, 40) });
+    await fc.assert(fc.property(loads, expectToRecover), { numRuns: sized(4, 40) });
   });
 
   test.each<[string, DisturbedLoad]>([

@@ -3,7 +3,7 @@
  *
  * @module-tag long
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { AdmissionWindow } from '../../../src/client/admission.ts';
 import type { ClientId } from '../../../src/consensus/model/ids.ts';
@@ -48,7 +48,7 @@ describe('C14: a load that succeeds with the window wide open succeeds with the 
     const numRuns = sized(10, 60);
     let succeeded = 0;
     const seeds = fc.noBias(fc.nat());
-    const property = fc.asyncProperty(fc.noShrink(seeds), async (seed) => {
+    const property = fc.property(fc.noShrink(seeds), async (seed) => {
       if (await judge(drawOrdinaryLoad(seed))) succeeded++;
     });
     // The examples once failed: behind a stall, in a cold start, behind a large get, and as local reads.
