@@ -20,7 +20,7 @@ import { DAMAGE_TO_EACH_KIND, inflict } from './damages.ts';
 const SEARCH_MS = 60_000 * Number(process.env['TEST_RESTORE_MINUTES'] ?? 0);
 
 /** Real nodes do not repeat a history exactly, so a failure is not shrunk. */
-const ONCE = { endOnFailure: true, unbiased: true };
+const ONCE = { endOnFailure: true, plugins: [fc.unbiased()] };
 
 const [COPY_COMMAND] = BLOCKS.filter(({ place }) => place.startsWith('docs/backups.md')).flatMap(
   ({ text }) => /tar --create [^']*/u.exec(text) ?? [],
