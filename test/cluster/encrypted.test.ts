@@ -11,6 +11,7 @@ import { afterAll, afterEach, assert, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { PROTOCOL_VERSION } from '../../src/consensus/model/handshake.ts';
 import type { Epoch } from '../../src/consensus/model/ids.ts';
+import { nonceWithLinkVersion } from '../../src/crypto/handshake.ts';
 import { findFreePorts } from '../../src/network/free-ports.ts';
 import { decodeHandshake, encodeHandshake } from '../../src/wire/handshake.ts';
 import { DEFAULT_NODE_NAMES, RealCluster } from '../../scripts/lib/cluster/real-cluster.ts';
@@ -58,7 +59,7 @@ test('L1: a browser without TLS is told what it needs', async () => {
   const own = {
     role: 'client',
     id: configuration.clients[0]!.id,
-    nonce: '00'.repeat(32),
+    nonce: nonceWithLinkVersion({ nonce: '00'.repeat(32) }),
     epoch: 0 as Epoch,
   } as const;
   ws.send(encodeHandshake({ kind: 'hello', version: PROTOCOL_VERSION, clusterId, ...own }));

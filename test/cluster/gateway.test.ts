@@ -38,7 +38,7 @@ test('W19: an etcd client continues while nodes stop, and reconnects when its ro
     'writer:beta/',
     '--key=admin',
   ]);
-  expect(err + code).toBe('0');
+  expect([code, err]).toEqual([0, expect.stringContaining('acme loses the right to read')]);
   // The watch ends with the connection.
   await expect(events.next()).rejects.toThrow();
   await gateway.put('beta/a', '1');

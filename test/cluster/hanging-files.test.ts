@@ -25,10 +25,10 @@ const SOURCE = String.raw`
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define REAL(name) ((long (*)()) dlsym(RTLD_NEXT, name))
+#define REAL(name) ((__typeof__(&name)) dlsym(RTLD_NEXT, #name))
 static void at_path(const char *path) {
   for (char text[99] = {0};; usleep(20000)) {
-    int file = REAL("syscall")(SYS_openat, AT_FDCWD, "hangs", O_RDONLY);
+    int file = REAL(syscall)(SYS_openat, AT_FDCWD, "hangs", O_RDONLY);
     if (file < 0) return;
     long length = read(file, text, sizeof text - 1);
     close(file);
@@ -40,21 +40,21 @@ static void at_write(int file) {
   char link[64], path[PATH_MAX] = {0};
   snprintf(link, sizeof link, "/proc/self/fd/%d", file);
   if (readlink(link, path, sizeof path - 1) <= 0 || !strstr(path, "/node1/")) return;
-  if (REAL("access")("counts", F_OK) == 0 && __sync_add_and_fetch(&writes, 1) == atoi(getenv("KILL_AT"))) raise(SIGKILL);
+  if (REAL(access)("counts", F_OK) == 0 && __sync_add_and_fetch(&writes, 1) == atoi(getenv("KILL_AT"))) raise(SIGKILL);
   at_path(path);
 }
-ssize_t write(int file, const void *b, size_t n) { at_write(file); return REAL("write")(file, b, n); }
-ssize_t pwrite(int file, const void *b, size_t n, off_t at) { at_write(file); return REAL("pwrite")(file, b, n, at); }
-ssize_t pwrite64(int file, const void *b, size_t n, off_t at) { at_write(file); return REAL("pwrite64")(file, b, n, at); }
-int access(const char *path, int mode) { at_path(path); return REAL("access")(path, mode); }
-int scandir64(const char *path, void *a, void *b, void *c) { at_path(path); return REAL("scandir64")(path, a, b, c); }
+ssize_t write(int file, const void *b, size_t n) { at_write(file); return REAL(write)(file, b, n); }
+ssize_t pwrite(int file, const void *b, size_t n, off_t at) { at_write(file); return REAL(pwrite)(file, b, n, at); }
+ssize_t pwrite64(int file, const void *b, size_t n, off_t at) { at_write(file); return REAL(pwrite64)(file, b, n, at); }
+int access(const char *path, int mode) { at_path(path); return REAL(access)(path, mode); }
+int scandir64(const char *path, void *a, void *b, void *c) { at_path(path); return REAL(scandir64)(path, a, b, c); }
 long syscall(long number, ...) {
   __builtin_va_list list;
   long a[6];
   __builtin_va_start(list, number);
   for (int i = 0; i < 6; i++) a[i] = __builtin_va_arg(list, long);
   if (number == SYS_statx) at_path((const char *) a[1]);
-  return REAL("syscall")(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+  return REAL(syscall)(number, a[0], a[1], a[2], a[3], a[4], a[5]);
 }
 `;
 

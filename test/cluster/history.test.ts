@@ -161,7 +161,7 @@ const KILLER = String.raw`
 #include <string.h>
 #include <unistd.h>
 
-#define REAL(name) ((long (*)()) dlsym(RTLD_NEXT, name))
+#define REAL(name) ((__typeof__(&name)) dlsym(RTLD_NEXT, #name))
 static void count(const char *path) {
   static int calls;
   if (strstr(path, "/log/LOG") || !(strstr(path, "/node1/log/") || strstr(path, "/node1/snapshots/"))) return;
@@ -172,9 +172,9 @@ static void count_file(int file) {
   snprintf(link, sizeof link, "/proc/self/fd/%d", file);
   if (readlink(link, path, sizeof path - 1) > 0) count(path);
 }
-ssize_t write(int file, const void *b, size_t n) { count_file(file); return REAL("write")(file, b, n); }
-int rename(const char *from, const char *to) { count(to); return REAL("rename")(from, to); }
-int unlink(const char *path) { count(path); return REAL("unlink")(path); }
+ssize_t write(int file, const void *b, size_t n) { count_file(file); return REAL(write)(file, b, n); }
+int rename(const char *from, const char *to) { count(to); return REAL(rename)(from, to); }
+int unlink(const char *path) { count(path); return REAL(unlink)(path); }
 `;
 
 test(
