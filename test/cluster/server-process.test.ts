@@ -152,6 +152,8 @@ test('under npx, a node ends with npx, unless a hangup under nohup ended npx', a
   const hasStopped = (): boolean =>
     readFileSync(path.join(cluster.cwd, 'log'), 'utf8').includes('"code":"stopped"');
   const ended = await started('sh node.sh 2> log', { npm: 'npx' });
+  // The port is open while the node still starts, and an aborted start logs no stop.
+  await client.put('a', '1');
   const [, parent] = /^PPid:\s+(\d+)/mu.exec(readFileSync(`/proc/${ended}/status`, 'utf8')) ?? [];
   signal(Number(parent), 'SIGTERM');
   await until(hasStopped, { intervalMs: 50 });
