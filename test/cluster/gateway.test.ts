@@ -38,7 +38,10 @@ test('W19: an etcd client continues while nodes stop, and reconnects when its ro
     'writer:beta/',
     '--key=admin',
   ]);
-  expect([code, err]).toEqual([0, expect.stringContaining('acme loses the right to read')]);
+  expect([code, err]).toEqual([
+    0,
+    'warning: client acme loses the right to read all below acme/, and to write all below acme/, because writer:beta/ replaces its role writer:acme/\n',
+  ]);
   // The watch ends with the connection.
   await expect(events.next()).rejects.toThrow();
   await gateway.put('beta/a', '1');
