@@ -1,5 +1,5 @@
 /** How much CPU time attacker and honest nodes use. Only Linux provides these figures. */
-import { sampleMachineCpu, sampleProcess } from '../../lib/host/proc.ts';
+import { sampleEndedChildrenCpuUs, sampleMachineCpu, sampleProcess } from '../../lib/host/proc.ts';
 
 /** Average numbers of busy or idle cores; null if the system does not provide them. */
 export interface CpuUsage {
@@ -69,4 +69,13 @@ export function cpuUsageOf(
  */
 export function processCpuTimeUs(pid: number | undefined): number | null {
   return pid === undefined ? null : (sampleProcess(pid)?.cpuUs ?? null);
+}
+
+/**
+ * The CPU time in microseconds of these nodes, and of all child processes that have ended. So the count of a node does
+ * not fall when it restarts. Null if one of the nodes does not run.
+ */
+export function cpuTimeAcrossRestartsUs(pids: readonly (number | undefined)[]): number | null {
+  const times = [sampleEndedChildrenCpuUs(), ...pids.map(processCpuTimeUs)];
+  return times.every((us) => us !== null) ? times.reduce((sum, us) => sum + us) : null;
 }
